@@ -10,10 +10,8 @@ import { isJsonObject } from '../../harness/base/json.ts';
 import { withLargeValues } from '../lib/large-values.ts';
 import { waryCalls } from '../lib/wary-calls.ts';
 
-/** Time for one attempt to read. */
-const ATTEMPT_MS = 1000;
-/** Longest pause between two attempts. */
-const BACK_OFF_MS = 50;
+const READ_TIMEOUT_MS = 1000;
+const BACK_OFF_MS_MAX = 50;
 
 export const registerClient: ClientFactory = withLargeValues((context) => {
   const call = waryCalls(context);
@@ -27,16 +25,16 @@ export const registerClient: ClientFactory = withLargeValues((context) => {
       for (let attempt = 0; ; attempt++) {
         const node = nodes[(first + attempt) % nodes.length];
         const leftMs = Math.max(1, deadline - context.now());
-        const reply = await call(node, f, body, isRead ? Math.min(leftMs, ATTEMPT_MS) : leftMs);
+        const reply = await call(node, f, body, isRead ? Math.min(leftMs, READ_TIMEOUT_MS) : leftMs);
         if (reply.kind === 'answer') {
           const answer = isJsonObject(reply.body) ? reply.body : {};
           return { type: 'ok', value: isRead ? (answer.value ?? null) : value, node };
         }
         const { error } = reply;
         if (reply.kind === 'lost' && !isRead) return { type: 'info', error, node };
-        const isHopeless = error.startsWith('bad-request') || context.now() + BACK_OFF_MS >= deadline;
+        const isHopeless = error.startsWith('bad-request') || context.now() + BACK_OFF_MS_MAX >= deadline;
         if (isHopeless) return { type: 'fail', error, node };
-        await context.sleep(context.random.between(0, BACK_OFF_MS));
+        await context.sleep(context.random.between(0, BACK_OFF_MS_MAX));
       }
     },
   };

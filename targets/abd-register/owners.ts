@@ -1,6 +1,4 @@
-/** The number of owners of each key, and how many nodes can therefore be missing. */
-
-/** Owners of each key, if there are enough nodes. */
+/** The number of nodes that store each key, if the cluster has that many. They are the key's owners. */
 export const OWNERS = 3;
 
 /**

@@ -8,13 +8,7 @@
  * read stores the value that it found. Any two majorities have an owner in common, so every later operation finds this
  * value or a newer one.
  *
- * Without its second phase, a read could return a value that only one owner has yet, and a later read could ask the
- * other owners and return the previous value.
- *
  * A delete writes null. Its version stays as a tombstone, or an owner that missed it would bring the value back.
- *
- * Every node performs operations for clients, and there is no leader. The price is that a register has no
- * compare-and-set: that needs consensus.
  */
 import { canonical, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -26,16 +20,16 @@ import {
   type RunningNode,
 } from '../../harness/node/program.ts';
 import { Calls, pause } from '../lib/calls.ts';
-import { askUntil } from '../lib/quorum.ts';
+import { askUntil, type Answers } from '../lib/quorum.ts';
 import { Configuration } from '../lib/replicated-log/configuration.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import type { Replica } from './replica.ts';
 import { isNewer, newestIn, versionedIn, type Versioned } from './versions.ts';
 
 /** Timeouts of the two phases. The second is longer: once a value may have been stored, the client cannot retry. */
-export const PATIENCE = { newestMs: 1000, keepMs: 3000 };
-/** The longest delay of a request on the rare path. Meanwhile, only some owners have a new value. */
-const LATE_MS = 150;
+export const TIMEOUTS = { newestMs: 1000, keepMs: 3000 };
+/** `rarely` delays a request by up to this time, during which only some owners have a new value. */
+const LATE_MS_MAX = 150;
 
 /** Asks an owner for its newest value, or to keep a value if it has no newer one. */
 export type OwnerRequest = JsonObject & { readonly type: 'newest' | 'keep'; readonly key: string };
@@ -48,11 +42,11 @@ export class Registers implements RunningNode {
   protected readonly replica: Replica;
   readonly #ownersOf: Owners;
   readonly #calls: Calls;
-  readonly #patience: typeof PATIENCE;
+  readonly #timeouts: typeof TIMEOUTS;
   #writes = 0;
 
-  constructor(context: NodeContext, replica: Replica, ownersOf: Owners, patience = PATIENCE) {
-    this.#patience = patience;
+  constructor(context: NodeContext, replica: Replica, ownersOf: Owners, timeouts = TIMEOUTS) {
+    this.#timeouts = timeouts;
     this.context = context;
     this.replica = replica;
     this.#ownersOf = ownersOf;
@@ -60,12 +54,12 @@ export class Registers implements RunningNode {
   }
 
   start(): void {
-    const written = (key: string, value: Json): Promise<Json> => this.write(key, value).then(() => ({}));
+    const serveWrite = (key: string, value: Json): Promise<Json> => this.write(key, value).then(() => ({}));
     this.context.clients.serve(
       withinLimits({
-        read: async (body) => ({ value: await this.read(keyIn(body)) }),
-        write: (body) => written(keyIn(body), valueIn(body)),
-        delete: (body) => written(keyIn(body), null),
+        read: async (body) => ({ value: await this.read(parseKey(body)) }),
+        write: (body) => serveWrite(parseKey(body), parseValue(body)),
+        delete: (body) => serveWrite(parseKey(body), null),
       }),
     );
   }
@@ -94,10 +88,8 @@ export class Registers implements RunningNode {
     const newest = newestIn(answers);
     const found = answers.map(versionedIn).filter((versioned) => versioned !== undefined);
     always(!found.some((other) => isNewer(other, newest)), 'the first phase finds the newest answer');
-    sometimes(
-      found.some((other) => isNewer(newest, other)),
-      'owners answer with different versions',
-    );
+    const hasOlder = found.some((other) => isNewer(newest, other));
+    sometimes(hasOlder, 'owners answer with different versions');
     return newest;
   }
 
@@ -114,28 +106,27 @@ export class Registers implements RunningNode {
   /**
    * Asks all owners of a key. Resolves with the answers of the majorities, or with undefined if too few answer.
    *
-   * @param isPointless tells when to stop waiting for answers
+   * @param isObsolete returns true once the caller no longer needs the answers
    */
   protected async askOwners(
     request: OwnerRequest,
-    isPointless = (): boolean => false,
+    isObsolete = (): boolean => false,
   ): Promise<readonly JsonObject[] | undefined> {
     const groups = this.#ownersOf(request.key).map((owners) => new Configuration(owners));
     const owners = [...new Set(groups.flatMap(({ voters }) => voters))];
-    const answers = await askUntil(
-      owners,
-      (owner) => {
-        const ask = (): Promise<JsonObject | undefined> =>
-          this.ask(owner, request, this.#patience[`${request.type}Ms`]);
-        if (!rarely('ask an owner late')) return ask();
-        return pause(this.context.timers, this.context.random.between(0, LATE_MS)).then(ask);
-      },
-      (given) => isPointless() || groups.every((group) => group.hasQuorum(new Set(given.keys()))),
-    );
+    const askOwner = (owner: NodeId): Promise<JsonObject | undefined> => {
+      const timeoutMs = this.#timeouts[`${request.type}Ms`];
+      if (!rarely('ask an owner late')) return this.ask(owner, request, timeoutMs);
+      const delayMs = this.context.random.between(0, LATE_MS_MAX);
+      return pause(this.context.timers, delayMs).then(() => this.ask(owner, request, timeoutMs));
+    };
+    const isEnough = (received: Answers): boolean =>
+      isObsolete() || groups.every((group) => group.hasQuorum(new Set(received.keys())));
+    const answers = await askUntil(owners, askOwner, isEnough);
     if (answers === undefined) return undefined;
     const hasMajority = ({ voters }: Configuration): boolean =>
       2 * voters.filter((owner) => answers.has(owner)).length > voters.length;
-    always(groups.every(hasMajority) || isPointless(), 'a phase ends with a majority of the owners');
+    always(groups.every(hasMajority) || isObsolete(), 'a phase ends with a majority of the owners');
     return [...answers.values()];
   }
 
@@ -160,13 +151,12 @@ export class Registers implements RunningNode {
   }
 }
 
-/** The key in a client's request. Any JSON can be a key. */
-function keyIn({ key }: Partial<JsonObject>): string {
+function parseKey({ key }: Partial<JsonObject>): string {
   if (key === undefined) throw new Refusal('the request body must have a "key"');
   return canonical(key);
 }
 
-function valueIn({ value }: Partial<JsonObject>): Json {
+function parseValue({ value }: Partial<JsonObject>): Json {
   if (value === undefined) throw new Refusal('the request body must have a "value"');
   return value;
 }

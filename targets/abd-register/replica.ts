@@ -2,7 +2,7 @@
 import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
-import { checked, DurableState } from '../lib/storage/durable-state.ts';
+import { assertDurable, DurableState } from '../lib/storage/durable-state.ts';
 import { unknownRecord } from '../lib/storage/record.ts';
 import { isNewer, UNWRITTEN, versionedIn, type Versioned } from './versions.ts';
 
@@ -17,7 +17,7 @@ export class Replica {
     this.#state = new DurableState(disk, FILE, () => this.#checkedImage(disk), journalBytes);
   }
 
-  /** The number of this incarnation of the node. It grows with each start. */
+  /** How often this node has restarted. The journal calls it `life`. */
   get incarnation(): number {
     return this.#incarnation;
   }
@@ -71,16 +71,15 @@ export class Replica {
     await this.record({ key, ...versioned });
   }
 
-  /** Like `keep`, and asserts what an owner promises when it acknowledges a value. */
+  /** Like `keep`, with assertions. They are separate so that they also check a variant that overrides `keep`. */
   keepChecked(key: string, versioned: Versioned): Promise<void> {
     const before = this.get(key);
-    const kept = checked(this.#state, this.keep(key, versioned));
+    const kept = assertDurable(this.#state, this.keep(key, versioned));
     const after = this.get(key);
     const isBehind = ({ counter, write }: Versioned): boolean =>
       after.counter === counter ? after.write < write : after.counter < counter;
-    always(!isBehind(before) && !isBehind(versioned), 'an owner holds the newest value that it was given', {
-      key,
-    });
+    const holdsNewest = !isBehind(before) && !isBehind(versioned);
+    always(holdsNewest, 'an owner holds the newest value that it was given', { key });
     const isSameWrite = before.counter === versioned.counter && before.write === versioned.write;
     always(!isSameWrite || equal(before.value, versioned.value), 'a version has one value', { key });
     sometimes(before.counter === versioned.counter && !isSameWrite, 'two writes have the same counter');
@@ -103,7 +102,6 @@ export class Replica {
     return this.durable();
   }
 
-  /** Resolves when everything that this node holds is on its disk. */
   durable(): Promise<void> {
     return this.#state.durable();
   }

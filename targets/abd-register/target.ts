@@ -1,6 +1,4 @@
-/**
- * Registers on majorities as a target: each key has three owners among five nodes.
- */
+/** Registers on majorities as a target: each key has three owners among five nodes. */
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target/define-target.ts';

@@ -7,14 +7,12 @@ import type { Json, JsonObject } from '../../harness/base/json.ts';
 /** A value with its version. `write` is the name of the write, which is unique in the cluster. */
 export type Versioned = { readonly counter: number; readonly write: string; readonly value: Json };
 
-/** The value of a key that was never written. */
 export const UNWRITTEN: Versioned = { counter: 0, write: '', value: null };
 
-export function isNewer(one: Versioned, other: Versioned): boolean {
-  return one.counter > other.counter || (one.counter === other.counter && one.write > other.write);
+export function isNewer(a: Versioned, b: Versioned): boolean {
+  return a.counter > b.counter || (a.counter === b.counter && a.write > b.write);
 }
 
-/** The value in a message or a record; undefined if it has none. */
 export function versionedIn({ counter, write, value }: Partial<JsonObject>): Versioned | undefined {
   if (typeof counter !== 'number' || typeof write !== 'string' || value === undefined) return undefined;
   return { counter, write, value };

@@ -11,12 +11,11 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { logClient } from '../lib/replicated-log/client.ts';
 import { FAST_ROUND } from './messages.ts';
 
-/** Combines the replies when no node answered. The result is a refusal only if every node refused. */
-function together(replies: readonly Reply[]): Reply {
+/** Picks the reply to report when no node answered. The result is a refusal only if every node refused. */
+function combineFailures(replies: readonly Reply[]): Reply {
   return replies.find(({ kind }) => kind === 'lost') ?? replies[0];
 }
 
-/** Sends one client's requests to the acceptors or the coordinator. */
 class Proposer {
   readonly #context: ClientContext;
   #requests = 0;
@@ -28,10 +27,10 @@ class Proposer {
   }
 
   async call(path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
-    const alone = await this.#callCoordinator(path, body, timeoutMs);
-    const isTooLate = alone?.kind === 'refused' && alone.error === FAST_ROUND;
-    const reply = alone === undefined || isTooLate ? await this.#callAll(path, body, timeoutMs) : alone;
-    this.#learn(reply);
+    const direct = await this.#callCoordinator(path, body, timeoutMs);
+    const isFastRound = direct?.kind === 'refused' && direct.error === FAST_ROUND;
+    const reply = direct === undefined || isFastRound ? await this.#callAll(path, body, timeoutMs) : direct;
+    this.#rememberCoordinator(reply);
     return reply;
   }
 
@@ -41,24 +40,23 @@ class Proposer {
     return this.#context.call(coordinator, path, { ...body, classic: true }, timeoutMs);
   }
 
-  /** Every copy of the request has the same id, so that acceptors recognise duplicates. */
   #callAll(path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     const { session, nodes } = this.#context;
     this.#requests += 1;
-    const marked = { ...body, id: `${session}/${this.#requests}` };
+    const bodyWithId = { ...body, id: `${session}/${this.#requests}` };
     return new Promise((resolve) => {
       const replies: Reply[] = [];
       for (const node of nodes) {
-        void this.#context.call(node, path, marked, timeoutMs).then((reply) => {
+        void this.#context.call(node, path, bodyWithId, timeoutMs).then((reply) => {
           replies.push(reply);
           if (reply.kind === 'answer') resolve(reply);
-          else if (replies.length === nodes.length) resolve(together(replies));
+          else if (replies.length === nodes.length) resolve(combineFailures(replies));
         });
       }
     });
   }
 
-  #learn(reply: Reply): void {
+  #rememberCoordinator(reply: Reply): void {
     const answer = reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body : {};
     this.#coordinator = typeof answer.coordinator === 'string' ? answer.coordinator : null;
   }

@@ -4,12 +4,9 @@
  * enough acceptors for a fast quorum respond (section 3.4.1), it starts a fast round by sending "any". It
  * then watches the votes, and recovers slots in which no value can get a fast quorum.
  *
- * Coordinated recovery (section 3.2) takes two message delays. The votes of round i serve as promises for
- * round i + 1, which is classic, so phase 2 can begin at once. If there are too few votes for that, the
- * coordinator suggests the value to acceptors that have not voted. If that does not help either, it starts a
- * new ballot with a new phase 1.
- *
- * A coordinator that is far behind resigns, so that a node with the missing entries takes over.
+ * Coordinated recovery (section 3.2) takes two message delays. The votes of round i serve as promises for round i + 1,
+ * which is classic, so phase 2 can begin at once. If there are too few votes for that, the coordinator suggests the
+ * value to acceptors that have not voted. If that does not help either, it starts a new ballot with a new phase 1.
  *
  * proposer.ts sends the proposals, and round-choice.ts decides when a fast round begins and ends.
  */
@@ -28,36 +25,32 @@ import { FAST_STEP, FOUND_STEP, type Round } from './votes.ts';
 
 /** A slot that is not chosen after this many times `recoveryMs` needs a new ballot. */
 const STUCK_FACTOR = 5;
-/** A coordinator takes the rare path to a new ballot only after this time, so that it still makes progress. */
+/** `rarely` ends a coordinator's ballot only after this time, so that the cluster still makes progress. */
 const SETTLED_MS = 1000;
 
 export abstract class Coordinator extends Proposer {
   readonly #choice = new RoundChoice(this.options, this.quorums);
-  /** When this node began to lead, on the monotonic clock. */
   #ledSince = 0;
-  #highest: Ballot = NO_BALLOT;
+  #highestSeen: Ballot = NO_BALLOT;
 
-  /** Becomes a candidate. If an earlier attempt got neither enough answers nor a rejection, it reuses that ballot. */
-  protected stand(): void {
-    if (this.candidacy === null && !this.#defers()) this.#beginBallot();
+  /** Becomes a candidate. A node that is one already keeps its ballot, and `tick` repeats its prepare messages. */
+  protected campaign(): void {
+    if (this.candidacy === null && !this.#shouldDefer()) this.#beginBallot();
   }
 
   /**
    * True if another node should coordinate. Nodes fetch what they miss from the coordinator, so one that is far behind
-   * keeps all of them from applying entries. The node that is ahead may have died, so the wait lasts only for two
-   * elections and the short term of another node that is far behind.
+   * blocks them all. The node that is ahead may have died. So this node defers only for the time of two elections, plus
+   * the time that another lagging coordinator takes to resign.
    */
-  #defers(): boolean {
+  #shouldDefer(): boolean {
     const [, longestMs] = this.options.electionTimeoutMs;
-    return this.isFarBehind && this.now() - this.heardMoreAt < 2 * longestMs + CATCH_UP_MS;
+    return this.isFarBehind && this.now() - this.lastBehindAt < 2 * longestMs + CATCH_UP_MS;
   }
 
-  /**
-   * Phase 1a. The node's own promise is the durable record that the ballot is used, so it comes before any
-   * message.
-   */
+  /** Phase 1a. The node's own promise is the durable record that the ballot is used, so it comes before any message. */
   #beginBallot(): void {
-    const ballot = this.ballots.next(Math.max(this.#highest, this.storage.promised), this.context.id);
+    const ballot = this.ballots.next(Math.max(this.#highestSeen, this.storage.promised), this.context.id);
     always(ballot > this.storage.promised, 'a new ballot is above every promise');
     always(this.ballots.proposerOf(ballot) === this.context.id, 'a node stands only in its own ballots');
     this.promise(ballot);
@@ -75,7 +68,7 @@ export abstract class Coordinator extends Proposer {
   }
 
   protected onReject({ ballot, promised }: Reject): void {
-    this.#highest = Math.max(this.#highest, promised);
+    this.#highestSeen = Math.max(this.#highestSeen, promised);
     if (this.candidacy?.ballot === ballot) this.#resign();
   }
 
@@ -86,7 +79,7 @@ export abstract class Coordinator extends Proposer {
 
   protected onPromise(from: NodeId, reply: PromiseReply): void {
     const { candidacy } = this;
-    this.heardOf(from, reply.applied);
+    this.notePeerProgress(from, reply.applied);
     if (candidacy?.ballot !== reply.ballot || candidacy.leads) return;
     const votes = candidacy.partial.add(from, reply, reply.votes);
     if (votes === 'misplaced') return;
@@ -97,10 +90,8 @@ export abstract class Coordinator extends Proposer {
       return;
     }
     sometimes(reply.after !== undefined, 'a promise arrives in pieces');
-    always(
-      reply.ballot === candidacy.ballot && reply.until === undefined,
-      'only whole promises of this ballot count',
-    );
+    const isWhole = reply.ballot === candidacy.ballot && reply.until === undefined;
+    always(isWhole, 'only whole promises of this ballot count');
     candidacy.promises.set(from, { ...reply, votes });
     if (candidacy.promises.size >= this.quorums.classic) this.#lead(candidacy);
   }
@@ -148,9 +139,12 @@ export abstract class Coordinator extends Proposer {
   /** Recovers as soon as a collision is certain. If recovery is uncoordinated, the acceptors try first. */
   protected override slotContested(open: OpenSlot, round: Round): void {
     super.slotContested(open, round);
-    const isTheirs = this.options.uncoordinated && round.step === FAST_STEP;
-    if (!isTheirs && this.#mayRecover(round) && isCollision(votesIn(open, round), this.quorums))
-      this.#recover(open, round);
+    if (this.#isLeftToAcceptors(round) || !this.#mayRecover(round)) return;
+    if (isCollision(votesIn(open, round), this.quorums)) this.#recover(open, round);
+  }
+
+  #isLeftToAcceptors({ step }: Round): boolean {
+    return this.options.uncoordinated && step === FAST_STEP;
   }
 
   /**
@@ -172,20 +166,17 @@ export abstract class Coordinator extends Proposer {
     const entry = this.safeValue(votes, votes.length);
     sometimes(round.step === FAST_STEP, 'the coordinator recovers from a collision');
     this.collisions += 1;
-    this.context.log.debug('collision', {
-      slot: open.slot,
-      votes: tally(votes).map((own) => own.votes.length),
-    });
+    const counts = tally(votes).map((group) => group.votes.length);
+    this.context.log.debug('collision', { slot: open.slot, votes: counts });
     const delays = delaysOf(entry, votes);
     this.propose([{ slot: open.slot, round: { ballot: round.ballot, step, fast: false }, entry, delays }]);
   }
 
   protected onHeard(from: NodeId, { applied }: Heard): void {
     this.#choice.heard(from, this.now());
-    this.heardOf(from, applied);
+    this.notePeerProgress(from, applied);
   }
 
-  /** Called at each heartbeat interval. */
   protected tick(): void {
     const { candidacy } = this;
     if (candidacy === null) return;
@@ -194,20 +185,24 @@ export abstract class Coordinator extends Proposer {
       for (const node of unheard) this.#prepare(node, candidacy);
       return;
     }
-    const givesUp = this.now() - this.#ledSince > SETTLED_MS && rarely('begin a new ballot');
-    if (givesUp || this.#mustLeaveFastRound(candidacy) || this.#isStuck(candidacy)) {
+    const ledMs = this.now() - this.#ledSince;
+    const isForced = ledMs > SETTLED_MS && rarely('begin a new ballot');
+    // Only a new ballot can end a fast round.
+    const needsNewBallot =
+      isForced || this.#reviewRoundKind(candidacy) === 'end-fast-round' || this.#isStuck(candidacy);
+    if (needsNewBallot) {
       this.#beginBallot();
       return;
     }
-    // Each term leaves time to catch up, because this node may be the only one that reaches a majority.
-    if (this.now() - this.#ledSince > CATCH_UP_MS && this.#defers()) {
+    // A new coordinator first gets time to catch up, because it may be the only node that reaches a majority.
+    if (ledMs > CATCH_UP_MS && this.#shouldDefer()) {
       this.context.log.info('resigned', { applied: this.applied });
       this.#resign();
       return;
     }
     this.#heartbeat(candidacy);
     this.resend();
-    for (const open of this.open.values()) if (this.#isOverdue(open, 1)) this.#help(open);
+    for (const open of this.open.values()) if (this.#isOverdue(open, 1)) this.#handleOverdueSlot(open);
   }
 
   #heartbeat(candidacy: Candidacy): void {
@@ -217,25 +212,25 @@ export abstract class Coordinator extends Proposer {
 
   /** The fast round uses slots in which no classic round has proposed anything. */
   #beginFastRound(candidacy: Candidacy): void {
-    candidacy.fastFrom = candidacy.next;
-    always(
-      [...this.proposals.keys()].every((slot) => slot < Number(candidacy.fastFrom)),
-      'a fast round begins after all proposals',
-    );
+    const { next } = candidacy;
+    candidacy.fastFrom = next;
+    const isAfterProposals = this.proposals.keys().every((slot) => slot < next);
+    always(isAfterProposals, 'a fast round begins after all proposals');
   }
 
-  /** Begins the fast round when its time has come. Returns true if the current fast round must end. */
-  #mustLeaveFastRound(candidacy: Candidacy): boolean {
+  /** Begins a fast round when one is due, and says whether the current one must end. */
+  #reviewRoundKind(candidacy: Candidacy): 'continue' | 'end-fast-round' {
     const progress = { collisions: this.collisions, applied: this.applied };
-    if (candidacy.fastFrom !== null) return this.#choice.endsFastRound(this.now(), progress);
+    if (candidacy.fastFrom !== null)
+      return this.#choice.endsFastRound(this.now(), progress) ? 'end-fast-round' : 'continue';
     if (this.#choice.beginsFastRound(this.now(), progress)) this.#beginFastRound(candidacy);
-    return false;
+    return 'continue';
   }
 
-  /** Votes for a large entry take longer. */
+  /** Whether the slot has been open for `factor` times the recovery timeout, which is longer for a large entry. */
   #isOverdue({ since, votes }: OpenSlot, factor: number): boolean {
-    const slowMs = Math.max(0, ...[...votes.values()].map(({ entry }) => transferMs([entry])));
-    return this.now() - since > factor * (this.options.recoveryMs + slowMs);
+    const largeEntryMs = Math.max(0, ...[...votes.values()].map(({ entry }) => transferMs([entry])));
+    return this.now() - since > factor * (this.options.recoveryMs + largeEntryMs);
   }
 
   /**
@@ -244,7 +239,7 @@ export abstract class Coordinator extends Proposer {
    * proposal, and is chosen as soon as enough acceptors respond.
    */
   #isStuck({ base, fastFrom }: Candidacy): boolean {
-    if (this.applied < base) return this.now() - this.heardMoreAt > STUCK_FACTOR * this.options.recoveryMs;
+    if (this.applied < base) return this.now() - this.lastBehindAt > STUCK_FACTOR * this.options.recoveryMs;
     const first = this.open.get(this.applied + 1);
     if (fastFrom === null || first === undefined) return false;
     return first.slot >= fastFrom && this.#isOverdue(first, STUCK_FACTOR);
@@ -254,17 +249,17 @@ export abstract class Coordinator extends Proposer {
    * Handles an overdue slot of the fast round. With enough votes the coordinator recovers the slot; otherwise it asks
    * the other acceptors to vote for the leading value.
    */
-  #help(open: OpenSlot): void {
+  #handleOverdueSlot(open: OpenSlot): void {
     const votes = highestRound([...open.votes.values()]);
     const round = votes.at(0)?.round;
     if (round === undefined || !this.#mayRecover(round)) return;
-    if (votes.length >= this.quorums.classic && !(this.options.uncoordinated && round.step === FAST_STEP)) {
+    if (votes.length >= this.quorums.classic && !this.#isLeftToAcceptors(round)) {
       this.#recover(open, round);
       return;
     }
     if (round.step !== FAST_STEP) return;
-    const [most] = tally(votes);
-    const [vote] = most.votes;
+    const [leading] = tally(votes);
+    const [vote] = leading.votes;
     if (!this.repeats.allows(`suggest ${open.slot}`, [vote.entry])) return;
     for (const node of this.nodes) if (!open.votes.has(node)) this.send(node, { type: 'suggest', vote });
   }

@@ -9,7 +9,6 @@ import { isCommand, type Command, type Query } from '../lib/replicated-log/state
 /** At most one of `command` and `query` is not null. */
 export type Entry = { readonly id: string; readonly command: Command | null; readonly query: Query | null };
 
-/** The no-op that fills a gap. */
 export const NO_OP: Entry = { id: '', command: null, query: null };
 
 const QUERIES: ReadonlySet<Json | undefined> = new Set<Query['f']>(['read', 'contains', 'txn']);

@@ -1,11 +1,10 @@
 /**
  * The complete Fast Paxos node: requests from clients, and the dispatch of incoming messages.
  *
- * To benefit from fast rounds, a client sends its request to all nodes at once, since each is an acceptor. It
- * marks the request with an `id` and takes the first answer. A client can also talk to a single node (with
- * curl, for example). That node forwards the request to the others, which costs one message delay. Each
- * answer contains the number of message delays from the client to the node that learned the slot. The node
- * logs these numbers too.
+ * To benefit from fast rounds, a client sends its request to all nodes at once, since each is an acceptor. It marks the
+ * request with an `id` and takes the first answer. A client can also talk to a single node (with curl, for example).
+ * That node forwards the request to the others, which costs one message delay. Each answer contains the number of
+ * message delays from the client to the node that learned the slot. The node logs these numbers too.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { rarely } from '../../harness/node/assertions.ts';
@@ -23,21 +22,19 @@ import type { Entry } from './entry.ts';
 import type { Decision } from './learner.ts';
 import { FAST_ROUND, isMessage, type Message, type Propose } from './messages.ts';
 
-/** A request that arrives without an id gets a random one below this number. */
-const IDS = 2 ** 48;
-/** The longest delay of a request on the rare path. Late requests overtake each other, and so collide. */
-const LATE_MS = 60;
+const RANDOM_ID_BOUND = 2 ** 48;
+/** `rarely` delays a request by up to this time. Delayed requests overtake each other, and so collide. */
+const LATE_MS_MAX = 60;
 
 /** A request of this node's client, or an entry that another node forwarded. */
 interface Request extends Pending {
   /** The three times are on the monotonic clock. */
-  readonly cameAt: number;
+  readonly arrivedAt: number;
   readonly deadline: number;
   sentAt: number;
   readonly waiting: Waiting[];
 }
 
-/** A Fast Paxos node. Broken variants extend it. */
 export class FastPaxosNode extends Coordinator {
   protected override readonly pending = new Map<string, Request>();
   readonly #backlog = new Backlog();
@@ -47,27 +44,23 @@ export class FastPaxosNode extends Coordinator {
   start(): void {
     const { storage, context } = this;
     this.applyChosen();
-    const { tornBytes } = storage;
-    context.log.info('recovered', {
-      promised: this.ballots.text(storage.promised),
-      applied: this.applied,
-      tornBytes,
-    });
+    const promised = this.ballots.text(storage.promised);
+    context.log.info('recovered', { promised, applied: this.applied, tornBytes: storage.tornBytes });
     context.network.receive((from, message) => {
       if (isMessage(message)) this.dispatch(from, message);
       else context.log.warn('message-dropped', { from });
     });
     context.clients.serve(withinLimits(this.#handlers()));
-    this.electionTimer.start(() => this.stand());
-    this.#arm();
+    this.electionTimer.start(() => this.campaign());
+    this.#scheduleTick();
   }
 
-  #arm(): void {
+  #scheduleTick(): void {
     this.context.timers.after(this.options.heartbeatMs, () => {
       this.tick();
-      this.#tendRequests();
+      this.#retryRequests();
       this.#decisionLog.tick();
-      this.#arm();
+      this.#scheduleTick();
     });
   }
 
@@ -133,12 +126,13 @@ export class FastPaxosNode extends Coordinator {
    */
   #handlers(): Readonly<Record<string, RequestHandler>> {
     const serviceFor = ({ id, classic }: JsonObject): LogService => {
-      if (classic === true && this.any !== null) throw new Refusal(FAST_ROUND);
+      if (classic === true && this.fastPermit !== null) throw new Refusal(FAST_ROUND);
       return {
         propose: (command) => this.#submit(command, null, id),
         read: (query) => this.#submit(null, query, id),
       };
     };
+    // The service depends on the request's body, so the handlers are built again for each request.
     const names = Object.keys(storeHandlers(serviceFor({})));
     return Object.fromEntries(
       names.map((name) => [name, (body: JsonObject) => storeHandlers(serviceFor(body))[name](body)]),
@@ -152,11 +146,11 @@ export class FastPaxosNode extends Coordinator {
           '{session, sequence} with each command',
       );
     }
-    const isDirect = typeof id === 'string' && id !== '';
-    // Another request with the same id must not get this one's answer.
-    const name = isDirect
+    const isSentToAll = typeof id === 'string' && id !== '';
+    // The fingerprint keeps another request with the same id from getting this one's answer.
+    const name = isSentToAll
       ? `${id}#${fingerprintOf(command ?? query)}`
-      : `${this.context.id}/${this.context.random.int(IDS)}`;
+      : `${this.context.id}/${this.context.random.int(RANDOM_ID_BOUND)}`;
     const done = this.recent.get(name);
     if (done !== undefined) return Promise.resolve(done.outcome);
     const entry = { id: name, command, query };
@@ -166,40 +160,43 @@ export class FastPaxosNode extends Coordinator {
         new Promise((resolve, reject) => {
           const request = this.#requestFor(entry, REQUEST_DELAYS);
           request.waiting.push({ resolve, reject });
-          if (rarely('handle a request late')) this.#routeLate(request, isDirect);
-          else this.#route(request, isDirect);
+          if (rarely('handle a request late')) this.#routeLate(request, isSentToAll);
+          else this.#route(request, isSentToAll);
         }),
     );
   }
 
   #requestFor(entry: Entry, delays: number): Request {
-    let request = this.pending.get(entry.id);
-    if (request === undefined) {
+    return this.pending.getOrInsertComputed(entry.id, () => {
       const now = this.now();
-      const deadline = now + this.options.patienceMs;
-      request = { entry, delays, cameAt: now, deadline, sentAt: now, waiting: [] };
-      this.pending.set(entry.id, request);
-    }
-    return request;
+      return {
+        entry,
+        delays,
+        arrivedAt: now,
+        deadline: now + this.options.patienceMs,
+        sentAt: now,
+        waiting: [],
+      };
+    });
   }
 
-  /** Passes a request to the acceptors in a fast round, and to the coordinator in a classic one. */
-  #route(request: Request, isKnownToAll: boolean): void {
+  /** Votes for or proposes the request. Unless `isLocalOnly`, also forwards it to the acceptors or the coordinator. */
+  #route(request: Request, isLocalOnly: boolean): void {
     const { entry, delays } = request;
     request.sentAt = this.now();
     const proposal: Message = { type: 'propose', entry, delays: delays + 1 };
     if (this.assigns) this.assign(entry, delays);
-    else if (this.any !== null) {
+    else if (this.fastPermit !== null) {
       this.voteFast(request);
-      if (!isKnownToAll) for (const peer of this.context.peers) this.send(peer, proposal);
-    } else if (!isKnownToAll && this.coordinator !== null && this.coordinator !== this.context.id) {
+      if (!isLocalOnly) for (const peer of this.context.peers) this.send(peer, proposal);
+    } else if (!isLocalOnly && this.coordinator !== null && this.coordinator !== this.context.id) {
       this.send(this.coordinator, proposal);
     }
   }
 
-  #routeLate(request: Request, isKnownToAll: boolean): void {
-    this.context.timers.after(this.context.random.between(0, LATE_MS), () => {
-      if (this.pending.has(request.entry.id)) this.#route(request, isKnownToAll);
+  #routeLate(request: Request, isLocalOnly: boolean): void {
+    this.context.timers.after(this.context.random.between(0, LATE_MS_MAX), () => {
+      if (this.pending.has(request.entry.id)) this.#route(request, isLocalOnly);
     });
   }
 
@@ -208,21 +205,21 @@ export class FastPaxosNode extends Coordinator {
   }
 
   /**
-   * Repeats requests that are not chosen yet, and gives up on those past their deadline. Nodes that are ahead may have
-   * forgotten a chosen entry, so each repeat could get a new slot, and leave this node still further behind.
+   * Gives up on requests past their deadline, and repeats the others. A chosen entry that waits to be applied is not
+   * repeated: nodes that are ahead may have forgotten it, and would give it one new slot after another.
    */
-  #tendRequests(): void {
+  #retryRequests(): void {
     const now = this.now();
     for (const [id, request] of this.pending) {
       if (request.deadline <= now) {
         this.pending.delete(id);
         this.withdraw(request.entry);
         for (const { reject } of request.waiting) reject(new Error('not applied in time; it may be later'));
-      } else if (now - request.sentAt > this.options.resendMs && !this.isQueued(request.entry))
-        this.#route(
-          request,
-          request.waiting.length === 0 || !this.repeats.allows('propose', [request.entry]),
-        );
+      } else if (now - request.sentAt > this.options.resendMs && !this.isQueued(request.entry)) {
+        const hasClient = request.waiting.length > 0;
+        const forwards = hasClient && this.repeats.allows('propose', [request.entry]);
+        this.#route(request, !forwards);
+      }
     }
   }
 
@@ -233,20 +230,24 @@ export class FastPaxosNode extends Coordinator {
     if (request.waiting.length === 0) return;
     const delays = decision?.delays ?? null;
     // In a classic round, tells the client to send its next request to the coordinator.
-    const hint = this.any === null && this.coordinator !== null ? { coordinator: this.coordinator } : {};
+    const hint =
+      this.fastPermit === null && this.coordinator !== null ? { coordinator: this.coordinator } : {};
     for (const { resolve } of request.waiting) resolve(Object.assign({ delays, ...hint }, outcome));
     if (decision !== undefined)
-      this.#decisionLog.add(decision.kind, decision.delays, this.now() - request.cameAt);
+      this.#decisionLog.add(decision.kind, decision.delays, this.now() - request.arrivedAt);
   }
 
-  /** The answer to `_/status`. */
+  #role(): string {
+    if (this.candidacy === null) return 'follower';
+    return this.candidacy.leads ? 'leader' : 'candidate';
+  }
+
   status(): NodeStatus & { readonly [field: string]: Json } {
-    const leads = this.candidacy?.leads === true;
     return {
-      role: leads ? 'leader' : this.candidacy === null ? 'follower' : 'candidate',
+      role: this.#role(),
       epoch: this.candidacy?.ballot ?? this.storage.promised,
       leader: this.coordinator,
-      fast: this.any !== null,
+      fast: this.fastPermit !== null,
       applied: this.applied,
       snapshotIndex: this.storage.snapshot?.index ?? 0,
       learned: { ...this.learned },

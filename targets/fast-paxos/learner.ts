@@ -9,7 +9,6 @@
  * A node is built in layers, each a class that extends the one before: Learner, Acceptor, Proposer,
  * Coordinator, FastPaxosNode (clients). A broken variant overrides one method of any layer.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { Ballots } from '../lib/replicated-log/ballots.ts';
@@ -43,19 +42,15 @@ export const CATCH_UP_MS = 1000;
 /** A node gives up a partly received snapshot if no chunk arrives for this many times `resendMs`. */
 const SILENT_RESENDS = 4;
 
-/** A slot whose chosen entry this node does not know. */
 export interface OpenSlot {
   readonly slot: number;
-  /** When this node first heard of the slot, on the monotonic clock. */
   readonly since: number;
   /** The vote of each acceptor in the highest round in which it is known to have voted. */
   readonly votes: Map<NodeId, Vote>;
 }
 
-/** How this node learned that a slot is chosen. */
 export interface Decision {
   readonly kind: Kind;
-  /** Message delays since the client sent the entry. */
   readonly delays: number;
 }
 
@@ -64,7 +59,6 @@ export abstract class Learner {
   protected readonly context: NodeContext;
   protected readonly options: FastPaxosOptions;
   protected readonly storage: Storage;
-  /** Every node plays every role. */
   protected readonly nodes: readonly NodeId[];
   protected readonly quorums: Quorums;
   protected readonly ballots: Ballots;
@@ -72,21 +66,18 @@ export abstract class Learner {
   /** All slots up to this one are chosen and applied. */
   protected applied = 0;
   protected readonly open = new Map<number, OpenSlot>();
-  /** Outcomes of recently applied entries, by id. */
   protected readonly recent: RecentAnswers<string, { readonly outcome: Outcome }>;
   protected readonly repeats: Repeats;
-  /** Number of slots learned from votes, by kind of round. */
   protected readonly learned: Record<Kind, number> = { fast: 0, classic: 0, recovered: 0 };
-  /** When this node last heard of another node that had applied more, on the monotonic clock. */
-  protected heardMoreAt = -Infinity;
+  /** When this node last learned that another node had applied more, on the monotonic clock. */
+  protected lastBehindAt = -Infinity;
   /** The decisions of chosen slots that wait for an earlier slot before they are applied. */
   readonly #decisions = new Map<number, Decision>();
   /** The ids of the entries in those slots, each with its slot. */
   readonly #queued = new Map<string, number>();
-  /** A slot that another node has applied, and when this node heard of it. It measures how far behind this node is. */
+  /** A slot that another node has applied, and when this node heard of it. The time to reach it measures the lag. */
   #goal = { slot: 0, since: 0 };
   readonly #incoming = new IncomingSnapshot();
-  /** The node that sent the last chunk of an unfinished snapshot, and when. */
   #lastChunk: { readonly from: NodeId; readonly at: number } | null = null;
   #fetchedAt = -Infinity;
   /** The size of the queries since the last snapshot. They fill the log as commands do. */
@@ -99,16 +90,13 @@ export abstract class Learner {
     this.nodes = [context.id, ...context.peers];
     this.quorums = this.quorumsFor(this.nodes.length);
     this.ballots = new Ballots(this.nodes);
-    this.machine = new AuditedMachine(
-      new SessionStore(this.options.maxSessions, this.options.maxStoreBytes),
-      context,
-    );
+    const store = new SessionStore(this.options.maxSessions, this.options.maxStoreBytes);
+    this.machine = new AuditedMachine(store, context);
     this.recent = new RecentAnswers(this.options.maxOutcomes);
     this.repeats = new Repeats(context.clock);
     this.#restoreSnapshot();
   }
 
-  /** Handles a message, which can come from this node itself. */
   protected abstract dispatch(from: NodeId, message: Message): void;
 
   /** Called when this node learns the chosen entry of a slot. `kind` is undefined if another node told it. */
@@ -117,10 +105,7 @@ export abstract class Learner {
   /** Called after a snapshot replaced all slots up to `last`. */
   protected abstract slotsCovered(last: number): void;
 
-  /**
-   * Called after an entry is applied. `decision` is undefined if this node did not learn the entry from
-   * votes.
-   */
+  /** Called after an entry is applied. `decision` is undefined if this node did not learn the entry from votes. */
   protected abstract entryApplied(entry: Entry, outcome: Outcome, decision: Decision | undefined): void;
 
   /** Called for a new vote in a fast round that does not complete a quorum. */
@@ -142,22 +127,21 @@ export abstract class Learner {
     const latest = votes.filter((vote) => votes.every(({ round }) => compareRounds(round, vote.round) <= 0));
     for (const { slot, round, entry: other } of latest) {
       if (sameEntry(other, entry)) continue;
-      const possible =
-        latest.filter((vote) => sameEntry(vote.entry, other)).length + this.nodes.length - heard;
-      const isRuledOut = round.fast && !this.#isQuorum(possible, true);
+      const knownVotes = latest.filter((vote) => sameEntry(vote.entry, other)).length;
+      const unheard = this.nodes.length - heard;
+      const isRuledOut = round.fast && !this.#isQuorum(knownVotes + unheard, true);
       always(isRuledOut, 'recovery keeps an entry that may be chosen', { slot });
     }
-    always(
-      votes.length === 0 || latest.some((vote) => sameEntry(vote.entry, entry)),
-      'recovery takes an entry of the latest round',
-    );
+    const isFromLatest = latest.some((vote) => sameEntry(vote.entry, entry));
+    always(votes.length === 0 || isFromLatest, 'recovery takes an entry of the latest round');
     return entry;
   }
 
   /** The quorum requirement of section 3.1, for assertions, which must not rely on the sizes that they check. */
   #isQuorum(size: number, fast: boolean): boolean {
-    const { length } = this.nodes;
-    return fast ? 2 * size + Math.floor(length / 2) + 1 > 2 * length : 2 * size > length;
+    const acceptors = this.nodes.length;
+    const majority = Math.floor(acceptors / 2) + 1;
+    return fast ? 2 * size + majority > 2 * acceptors : 2 * size > acceptors;
   }
 
   /** Sends immediately. A message to this node itself arrives in a later microtask. */
@@ -170,10 +154,8 @@ export abstract class Learner {
   }
 
   protected assertDurable(votes: readonly Vote[]): void {
-    always(
-      votes.every((vote) => this.storage.isDurable(vote)),
-      'a vote is on disk before a node hears of it',
-    );
+    const areDurable = votes.every((vote) => this.storage.isDurable(vote));
+    always(areDurable, 'a vote is on disk before a node hears of it');
   }
 
   protected sendToAll(message: Message): void {
@@ -185,7 +167,7 @@ export abstract class Learner {
   }
 
   protected openAt(slot: number): OpenSlot {
-    return getOrInsert(this.open, slot, () => ({ slot, since: this.now(), votes: new Map() }));
+    return this.open.getOrInsertComputed(slot, () => ({ slot, since: this.now(), votes: new Map() }));
   }
 
   protected isChosen(slot: number): boolean {
@@ -197,16 +179,15 @@ export abstract class Learner {
     return this.#queued.has(id);
   }
 
-  /** True if this node was still short of its goal when it last heard of a node that is ahead. */
+  /** True if this node has failed to reach `#goal` for longer than `CATCH_UP_MS`, while other nodes stayed ahead. */
   protected get isFarBehind(): boolean {
-    return this.applied < this.#goal.slot && this.heardMoreAt - this.#goal.since > CATCH_UP_MS;
+    return this.applied < this.#goal.slot && this.lastBehindAt - this.#goal.since > CATCH_UP_MS;
   }
 
   protected onVoted(from: NodeId, { votes }: Voted): void {
     for (const vote of votes) if (!this.isChosen(vote.slot)) this.count(from, vote);
   }
 
-  /** Counts an acceptor's vote in an open slot. */
   protected count(from: NodeId, vote: Vote): void {
     const open = this.openAt(vote.slot);
     const before = open.votes.get(from);
@@ -220,33 +201,28 @@ export abstract class Learner {
     open.votes.set(from, vote);
     const needed = vote.round.fast ? this.quorums.fast : this.quorums.classic;
     // This vote can complete a quorum only for its own entry.
-    const alike = votesIn(open, vote.round).filter(({ entry }) => sameEntry(entry, vote.entry));
-    if (alike.length < needed) {
+    const matching = votesIn(open, vote.round).filter(({ entry }) => sameEntry(entry, vote.entry));
+    if (matching.length < needed) {
       if (vote.round.fast) this.slotContested(open, vote.round);
       return;
     }
-    const same = alike.filter(
+    const recounted = matching.filter(
       ({ round, entry }) => compareRounds(round, vote.round) === 0 && entry.id === vote.entry.id,
     );
-    always(this.#isQuorum(same.length, vote.round.fast), 'a chosen entry has a quorum in one round');
-    sometimes(
-      vote.round.fast && vote.round.step > FAST_STEP,
-      'acceptors recover from a collision by themselves',
-    );
+    always(this.#isQuorum(recounted.length, vote.round.fast), 'a chosen entry has a quorum in one round');
+    const isUncoordinatedRecovery = vote.round.fast && vote.round.step > FAST_STEP;
+    sometimes(isUncoordinatedRecovery, 'acceptors recover from a collision by themselves');
     const kind = kindOf(vote.round);
     this.learned[kind] += 1;
-    this.choose(vote.slot, vote.entry, { kind, delays: Math.max(...alike.map(({ delays }) => delays)) });
+    this.choose(vote.slot, vote.entry, { kind, delays: Math.max(...matching.map(({ delays }) => delays)) });
   }
 
   protected choose(slot: number, entry: Entry, decision?: Decision): void {
     if (slot <= this.storage.base) return;
     const known = this.storage.chosenAt(slot);
     if (known !== undefined) {
-      always(sameEntry(known, entry), 'a slot has one chosen entry', {
-        slot,
-        known: known.id,
-        other: entry.id,
-      });
+      const details = { slot, known: known.id, other: entry.id };
+      always(sameEntry(known, entry), 'a slot has one chosen entry', details);
       return;
     }
     this.storage.choose(slot, entry);
@@ -257,9 +233,8 @@ export abstract class Learner {
     this.applyChosen();
   }
 
-  /** Applies chosen entries up to the first gap. */
   protected applyChosen(): void {
-    for (let entry = this.#next(); entry !== undefined; entry = this.#next()) {
+    for (let entry = this.#nextChosen(); entry !== undefined; entry = this.#nextChosen()) {
       this.applied += 1;
       this.storage.release(this.applied);
       this.open.delete(this.applied);
@@ -273,7 +248,7 @@ export abstract class Learner {
     }
   }
 
-  #next(): Entry | undefined {
+  #nextChosen(): Entry | undefined {
     return this.storage.chosenAt(this.applied + 1);
   }
 
@@ -285,12 +260,12 @@ export abstract class Learner {
   }
 
   /** Fetches missing entries if the other node has applied more, unless an earlier fetch may still be answered. */
-  protected heardOf(from: NodeId, applied: number): void {
+  protected notePeerProgress(from: NodeId, applied: number): void {
     if (applied <= this.applied) return;
-    // After a silence, the node that set the goal may be gone.
-    const isStale = this.now() - this.heardMoreAt > CATCH_UP_MS;
+    // If no node has been ahead for a while, the node that set the goal may be gone.
+    const isStale = this.now() - this.lastBehindAt > CATCH_UP_MS;
     if (isStale || this.applied >= this.#goal.slot) this.#goal = { slot: applied, since: this.now() };
-    this.heardMoreAt = this.now();
+    this.lastBehindAt = this.now();
     if (this.now() - this.#fetchedAt >= this.options.resendMs) this.#fetch(this.#snapshotSender() ?? from);
   }
 
@@ -320,11 +295,10 @@ export abstract class Learner {
 
   protected onDecided({ from, entries }: Decided): void {
     entries.forEach((entry, index) => this.choose(from + index, entry));
-    // The other node may have more entries, so the next fetch need not wait.
+    // The other node may have more entries, so the next fetch may follow at once.
     if (entries.length > 1) this.#fetchedAt = -Infinity;
   }
 
-  /** Compacts a long log. Each node does so by itself, from its applied state. */
   #takeSnapshotIfDue(): void {
     const { applied: index } = this;
     const unsaved = this.machine.unsaved + this.#queriedBytes;
@@ -338,13 +312,14 @@ export abstract class Learner {
   }
 
   protected onSnapshotChunk(from: NodeId, chunk: SnapshotChunk): void {
-    if (chunk.index <= this.applied || from !== (this.#snapshotSender() ?? from)) return;
-    const whole = this.#incoming.add(from, chunk);
-    if (whole === 'misplaced') return;
-    sometimes(whole !== 'unfinished' && chunk.offset > 0, 'a snapshot arrives in several chunks');
-    this.#lastChunk = whole === 'unfinished' ? { from, at: this.now() } : null;
-    if (whole === 'unfinished') this.#fetch(from);
-    else this.#install(whole);
+    const isFromOtherSender = from !== (this.#snapshotSender() ?? from);
+    if (chunk.index <= this.applied || isFromOtherSender) return;
+    const received = this.#incoming.add(from, chunk);
+    if (received === 'misplaced') return;
+    sometimes(received !== 'unfinished' && chunk.offset > 0, 'a snapshot arrives in several chunks');
+    this.#lastChunk = received === 'unfinished' ? { from, at: this.now() } : null;
+    if (received === 'unfinished') this.#fetch(from);
+    else this.#install(received);
   }
 
   /** Compacts all slots that the snapshot covers, because this node's log may have gaps there. */

@@ -14,11 +14,8 @@ export const FAST_ROUND = 'fast-round';
 const MESSAGES = {
   /** Phase 1a, for all slots. */
   prepare: { ballot: natural, after: PIECE_FIELDS.after },
-  /**
-   * Phase 1b: the acceptor knows everything chosen up to slot `applied`, and reports its votes in later slots.
-   */
+  /** Phase 1b: the acceptor knows everything chosen up to slot `applied`, and reports its votes in later slots. */
   promise: { ballot: natural, applied: natural, votes: list(isVote), ...PIECE_FIELDS },
-  /** The acceptor has promised a higher ballot. */
   reject: { ballot: natural, promised: natural },
   /**
    * The coordinator's heartbeat. With `fastFrom` it is also the phase 2a message "any" (section 3.1): in the
@@ -43,7 +40,6 @@ const MESSAGES = {
   suggest: { vote: isVote },
   /** Requests the chosen entries from this slot on, and says which part of a snapshot the sender already has. */
   fetch: { from: natural, ...PART_FIELDS },
-  /** The chosen entries from this slot on. */
   decided: { from: natural, entries: list(isEntry) },
   'snapshot-chunk': CHUNK_FIELDS,
 };

@@ -1,7 +1,4 @@
-/**
- * The Fast Paxos node as a program that a cluster can run. Broken variants use `fastPaxosProgram` with their
- * own class.
- */
+/** The Fast Paxos node as a program. Broken variants call `fastPaxosProgram` with their own class. */
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { FastPaxosNode } from './fast-paxos.ts';
 import { Storage } from './storage.ts';

@@ -1,6 +1,4 @@
-/**
- * Options of a Fast Paxos node.
- */
+/** Options of a Fast Paxos node. */
 import {
   count,
   createOptionParser,
@@ -15,7 +13,6 @@ import { LOG_OPTIONS } from '../lib/replicated-log/options.ts';
 /** Slots are decided independently, so the number of unanswered batches has no limit. */
 const { maxInflight: _, ...SHARED_OPTIONS } = LOG_OPTIONS;
 
-/** All times are in milliseconds. */
 const OPTIONS = {
   ...SHARED_OPTIONS,
   heartbeatMs: option(positive, 50),
@@ -29,10 +26,7 @@ const OPTIONS = {
   resendMs: option(positive, 150),
   /** Fast rounds begin after a fast quorum has responded for this time. */
   fastAfterMs: option(positive, 200),
-  /**
-   * The highest tolerable share of slots with a collision. Above it, the coordinator returns to classic
-   * rounds.
-   */
+  /** The highest tolerable share of slots with a collision. Above it, the coordinator returns to classic rounds. */
   collisionsMax: option(positive, 0.3),
   /** That share is measured over this many slots. Fewer are noisy, and more delay the return to classic rounds. */
   countedSlots: option(count, 64),

@@ -7,43 +7,34 @@ import { always } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { batchOf } from '../lib/replicated-log/flow.ts';
-import { gatherer, mayFollow } from '../lib/replicated-log/pipeline.ts';
+import { coalesceCalls, createBatchTimer, mayFollow } from '../lib/replicated-log/pipeline.ts';
 import type { PartialPromises } from '../lib/replicated-log/promises.ts';
 import { bytesOf } from '../lib/sizes.ts';
-import { Acceptor } from './acceptor.ts';
+import { Acceptor, PHASE_DELAYS } from './acceptor.ts';
 import type { Entry } from './entry.ts';
 import { WINDOW_SLOTS } from './learner.ts';
 import type { Accepted, PromiseReply } from './messages.ts';
 import { CLASSIC_STEP, compareRounds, FAST_STEP, sameEntry, type Kind, type Vote } from './votes.ts';
 
-/** Message delays from a proposal to the votes for it. */
-const PHASE_DELAYS = 2;
-/** Maximum number of proposals repeated in one message. */
 const RESENT_MAX = 128;
 
-/** The state of a node that is the coordinator or wants to be. */
 export interface Candidacy {
   readonly ballot: Ballot;
-  /** Phase 1: the report of each acceptor. */
   readonly promises: Map<NodeId, PromiseReply>;
   readonly partial: PartialPromises<Vote>;
-  /** True once phase 1 is complete. */
   leads: boolean;
   /**
    * The highest slot that this node or a promising acceptor had applied. Acceptors report no votes in applied slots, so
    * this ballot proposes only in later ones.
    */
   base: number;
-  /** The next slot for a command in a classic round. */
   next: number;
   /** The first slot of the fast round, once that has begun. Classic rounds use only earlier slots. */
   fastFrom: number | null;
 }
 
-/** A client's entry without a slot. */
 type Unassigned = Pick<Vote, 'entry' | 'delays'>;
 
-/** A proposal that is not chosen yet. */
 interface Proposal {
   readonly vote: Vote;
   sentAt: number;
@@ -53,17 +44,20 @@ export abstract class Proposer extends Acceptor {
   protected candidacy: Candidacy | null = null;
   /** The latest phase 2a message of each slot. */
   protected readonly proposals = new Map<number, Proposal>();
-  /** Entries that wait for a slot in a classic round, by id. */
   readonly #unassigned = new Map<string, Unassigned>();
-  /** Slots chosen in the classic round that the other nodes have not been told about. */
   #unannounced: number[] = [];
-  #assignmentPlanned = false;
-  /** Waits for more entries before it assigns slots to an incomplete batch. */
-  readonly #gather = gatherer(this.context.timers, this.options.gatherMs, () => this.#planAssignment());
-  /** When slots were last assigned, on the monotonic clock. */
+  readonly #assignSoon = coalesceCalls(() => {
+    // In a fast round, acceptors vote for all waiting entries themselves.
+    if (!this.assigns) this.#unassigned.clear();
+    while (this.#mayAssign(this.now())) this.#assignBatch();
+    // If only the time holds a batch back, a timer assigns it later.
+    if (this.#mayAssign(Infinity)) this.#gather();
+  });
+  readonly #gather = createBatchTimer(this.context.timers, this.options.gatherMs, () =>
+    this.#planAssignment(),
+  );
   #assignedAt = 0;
 
-  /** True while this node coordinates a classic round, in which it assigns slots to commands. */
   protected get assigns(): boolean {
     return this.candidacy?.leads === true && this.candidacy.fastFrom === null;
   }
@@ -93,20 +87,12 @@ export abstract class Proposer extends Acceptor {
   }
 
   #planAssignment(): void {
-    if (this.#assignmentPlanned || this.#unassigned.size === 0) return;
-    this.#assignmentPlanned = true;
-    queueMicrotask(() => {
-      this.#assignmentPlanned = false;
-      // In a fast round, acceptors vote for all waiting entries themselves.
-      if (!this.assigns) this.#unassigned.clear();
-      while (this.#mayAssign(this.now())) this.#assignSome();
-      if (this.#mayAssign(Infinity)) this.#gather();
-    });
+    if (this.#unassigned.size > 0) this.#assignSoon();
   }
 
   #mayAssign(now: number): boolean {
-    // Spares the sum below, which measures every open proposal.
-    if (this.#unassigned.size === 0 || this.#room() <= 0) return false;
+    // This check avoids the sum below, which measures every open proposal.
+    if (this.#unassigned.size === 0 || this.#freeSlots() <= 0) return false;
     const inflight = this.proposals.size === 0 ? 0 : 1;
     let bytes = 0;
     for (const { vote } of this.proposals.values()) bytes += bytesOf(vote.entry);
@@ -114,21 +100,22 @@ export abstract class Proposer extends Acceptor {
     return mayFollow(pipeline, { ...this.options, maxInflight: Infinity }, now);
   }
 
-  /** The number of free slots in the window. */
-  #room(): number {
+  #freeSlots(): number {
     return this.candidacy === null ? 0 : this.applied + WINDOW_SLOTS + 1 - this.candidacy.next;
   }
 
-  #assignSome(): void {
+  #assignBatch(): void {
     const { candidacy } = this;
     if (candidacy === null) return;
     this.#assignedAt = this.now();
     const round = { ballot: candidacy.ballot, step: CLASSIC_STEP, fast: false };
-    const count = Math.min(this.options.maxBatch, this.#room());
-    const some = batchOf([...this.#unassigned.values()].slice(0, count)).entries;
-    for (const { entry } of some) this.#unassigned.delete(entry.id);
-    this.propose(some.map((own, offset) => ({ ...own, slot: candidacy.next + offset, round })));
-    candidacy.next += some.length;
+    const count = Math.min(this.options.maxBatch, this.#freeSlots());
+    const batch = batchOf([...this.#unassigned.values()].slice(0, count)).entries;
+    for (const { entry } of batch) this.#unassigned.delete(entry.id);
+    this.propose(
+      batch.map((unassigned, offset) => ({ ...unassigned, slot: candidacy.next + offset, round })),
+    );
+    candidacy.next += batch.length;
   }
 
   #isProposed({ id }: Entry): boolean {
@@ -149,22 +136,18 @@ export abstract class Proposer extends Acceptor {
   #assertProposable({ slot, round, entry }: Vote): void {
     const { candidacy } = this;
     const leads = candidacy?.leads === true && candidacy.ballot === round.ballot;
-    always(
-      leads && round.ballot === this.storage.promised,
-      'only the coordinator of the promised ballot proposes',
-    );
+    const isPromised = leads && round.ballot === this.storage.promised;
+    always(isPromised, 'only the coordinator of the promised ballot proposes');
     const isFastSlot = slot >= (candidacy?.fastFrom ?? Infinity);
-    const isRight = slot > (candidacy?.base ?? 0) && isFastSlot === round.step > FAST_STEP && !round.fast;
-    always(isRight, 'classic and fast rounds keep to their own slots', { slot, round });
+    const isRecoveryStep = round.step > FAST_STEP;
+    const isAllowed = slot > (candidacy?.base ?? 0) && isFastSlot === isRecoveryStep && !round.fast;
+    always(isAllowed, 'classic and fast rounds keep to their own slots', { slot, round });
     const before = this.proposals.get(slot)?.vote;
     const isNew = before === undefined || compareRounds(round, before.round) > 0;
     always(isNew || sameEntry(before.entry, entry), 'a round has one proposal for a slot', { slot, round });
   }
 
-  /**
-   * Phase 2b of a classic round. The message has slots only, because this node knows what it proposed in
-   * them.
-   */
+  /** Phase 2b of a classic round. The message has slots only, because this node knows what it proposed in them. */
   protected onAccepted(from: NodeId, { ballot, slots }: Accepted): void {
     if (this.candidacy?.ballot !== ballot) return;
     for (const slot of slots) {

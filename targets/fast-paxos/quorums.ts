@@ -19,7 +19,6 @@
 import type { Entry } from './entry.ts';
 import { compareRounds, sameEntry, textOfEntry, type Vote } from './votes.ts';
 
-/** Number of acceptors, and the smallest size of each kind of quorum. */
 export interface Quorums {
   readonly acceptors: number;
   readonly classic: number;
@@ -46,7 +45,7 @@ export function tally(votes: readonly Vote[]): Tally[] {
     ({ entry }) => votes.find((first) => sameEntry(first.entry, entry))?.entry ?? entry,
   );
   return [...byEntry]
-    .map(([entry, own]) => ({ entry, votes: own }))
+    .map(([entry, group]) => ({ entry, votes: group }))
     .sort(
       (a, b) => b.votes.length - a.votes.length || (textOfEntry(a.entry) < textOfEntry(b.entry) ? -1 : 1),
     );
@@ -58,9 +57,8 @@ export function highestRound(votes: readonly Vote[]): Vote[] {
 }
 
 /**
- * The rule of figure 2 (section 3.1; "O4"): the entry that a coordinator must propose in a slot after `heard`
- * acceptors reported their votes. Undefined if none of them voted; nothing can be chosen then, and any entry
- * will do.
+ * The rule of figure 2 (section 3.1; "O4"): the entry that a coordinator must propose in a slot after `heard` acceptors
+ * reported their votes. Undefined if none of them voted; nothing can be chosen then, and any entry will do.
  *
  * Only the highest round with a vote matters. If all its votes are for one value, that is the answer. If they
  * differ, the round was fast. A value can only have been chosen if its voters and all unheard acceptors
@@ -70,7 +68,7 @@ export function highestRound(votes: readonly Vote[]): Vote[] {
 export function choosableValue(votes: readonly Vote[], heard: number, quorums: Quorums): Entry | undefined {
   const tallies = tally(highestRound(votes));
   const unheard = quorums.acceptors - heard;
-  const chosen = tallies.find((own) => own.votes.length + unheard >= quorums.fast);
+  const chosen = tallies.find((group) => group.votes.length + unheard >= quorums.fast);
   return (chosen ?? tallies.at(0))?.entry;
 }
 
@@ -81,6 +79,7 @@ export function choosableValue(votes: readonly Vote[], heard: number, quorums: Q
 export function isCollision(votes: readonly Vote[], { acceptors, classic, fast }: Quorums): boolean {
   if (votes.length < classic) return false;
   const tallies = tally(votes);
-  const most = tallies[0].votes.length;
-  return (votes.length >= fast && tallies.length > 1) || most + acceptors - votes.length < fast;
+  const bestPossible = tallies[0].votes.length + acceptors - votes.length;
+  const isSplitQuorum = votes.length >= fast && tallies.length > 1;
+  return isSplitQuorum || bestPossible < fast;
 }

@@ -13,7 +13,6 @@ import type { Quorums } from './quorums.ts';
 /** An acceptor that has not answered for this many heartbeats does not count towards a fast quorum. */
 const SILENT_HEARTBEATS = 4;
 
-/** The numbers of collisions and of applied slots so far. */
 interface Progress {
   readonly collisions: number;
   readonly applied: number;
@@ -22,7 +21,6 @@ interface Progress {
 export class RoundChoice {
   readonly #options: FastPaxosOptions;
   readonly #quorums: Quorums;
-  /** When each acceptor last answered. */
   readonly #heardAt = new Map<NodeId, number>();
   /** Since when a fast quorum has responded in this ballot without a break. */
   #quorumSince: number | null = null;

@@ -24,7 +24,6 @@ const FILES = { log: JOURNAL_FILE, snapshot: SNAPSHOT_FILE };
 type Choice = readonly [slot: number, entry: Entry | null];
 
 export class Storage {
-  /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
   readonly #journal: SnapshotJournal;
   #promised: Ballot = NO_BALLOT;
@@ -32,7 +31,6 @@ export class Storage {
   readonly #votes = new Map<number, Vote>();
   /** Known chosen entries in slots after the base. */
   readonly #chosen = new Map<number, Entry>();
-  /** Chosen entries that are not in the file yet. */
   #unrecorded: Choice[] = [];
   #base = 0;
   #snapshot: Snapshot | null;
@@ -73,7 +71,6 @@ export class Storage {
     return this.#snapshot;
   }
 
-  /** The last compacted slot; 0 if there is none. */
   get base(): number {
     return this.#base;
   }
@@ -97,7 +94,6 @@ export class Storage {
     return entry;
   }
 
-  /** Promises to ignore all lower ballots. */
   promise(ballot: Ballot): void {
     always(ballot > this.#promised, 'promises only rise');
     this.#promised = ballot;
@@ -107,7 +103,7 @@ export class Storage {
 
   /** Records a vote, which also promises the vote's ballot. */
   vote(vote: Vote): void {
-    this.#take(vote);
+    this.#applyVote(vote);
     if (this.#unrecorded.length > 0) this.#journal.record({ type: 'chosen', choices: this.#unrecorded });
     this.#unrecorded = [];
     this.#journal.record({ type: 'vote', vote });
@@ -119,7 +115,7 @@ export class Storage {
     });
   }
 
-  #take(vote: Vote): void {
+  #applyVote(vote: Vote): void {
     this.#promised = Math.max(this.#promised, vote.round.ballot);
     this.#votes.set(vote.slot, vote);
   }
@@ -127,24 +123,19 @@ export class Storage {
   /** Records a chosen entry. It reaches the disk with the next vote. */
   choose(slot: number, entry: Entry): void {
     this.#chosen.set(slot, entry);
-    const own = this.#votes.get(slot);
-    const isOwn = own !== undefined && sameEntry(own.entry, entry);
-    this.#unrecorded.push([slot, isOwn ? null : entry]);
+    const vote = this.#votes.get(slot);
+    const hasVotedForIt = vote !== undefined && sameEntry(vote.entry, entry);
+    this.#unrecorded.push([slot, hasVotedForIt ? null : entry]);
   }
 
   /** Drops the vote in this slot. Call it once this slot and all earlier ones are known to be chosen. */
   release(slot: number): void {
-    always(
-      this.#chosen.has(slot) || slot <= (this.#snapshot?.index ?? 0),
-      'a vote stays until its slot is chosen',
-    );
+    const isChosen = this.#chosen.has(slot) || slot <= (this.#snapshot?.index ?? 0);
+    always(isChosen, 'a vote stays until its slot is chosen');
     this.#votes.delete(slot);
   }
 
-  /**
-   * Replaces the latest snapshot. Drops the chosen entries up to `base` and the votes in all slots that it
-   * covers.
-   */
+  /** Replaces the latest snapshot. Drops the chosen entries up to `base` and the votes in all slots that it covers. */
   saveSnapshot(snapshot: Snapshot, base: number): void {
     always(snapshot.index > (this.#snapshot?.index ?? 0), 'a snapshot is newer than the one before');
     this.#snapshot = snapshot;
@@ -172,14 +163,11 @@ export class Storage {
       const chosen = [...storage.#chosen].filter(([slot]) => slot > restored.#base);
       return [storage.#promised, storage.votes, chosen];
     };
-    always(
-      equal(stateOf(restored), stateOf(this)),
-      'a new journal restores promise, votes and chosen entries',
-    );
+    const isSame = equal(stateOf(restored), stateOf(this));
+    always(isSame, 'a new journal restores promise, votes and chosen entries');
     return records;
   }
 
-  /** The records of a new journal with the current state. */
   *#image(): Iterable<Json> {
     this.#unrecorded = [];
     yield promiseRecord(this.#promised);
@@ -192,7 +180,7 @@ export class Storage {
     const { type, ballot, slot, vote, choices } = isJsonObject(record) ? record : {};
     if (type === 'promise' && natural(ballot)) this.#promised = ballot;
     else if (type === 'base' && natural(slot)) this.#base = slot;
-    else if (type === 'vote' && isVote(vote)) this.#take(vote);
+    else if (type === 'vote' && isVote(vote)) this.#applyVote(vote);
     else if (type === 'chosen' && areChoices(choices))
       for (const choice of choices) this.#replayChoice(choice);
     else throw unknownRecord(JOURNAL_FILE, record);

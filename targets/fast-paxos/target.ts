@@ -1,6 +1,4 @@
-/**
- * Fast Paxos as a target: a linearizable store on five replicas, and its broken variants.
- */
+/** Fast Paxos as a target: a linearizable store on five replicas, and its broken variants. */
 import { agreement } from '../../checkers/replication/agreement.ts';
 import { electionSafety } from '../../checkers/replication/election-safety.ts';
 import { progress } from '../../checkers/replication/progress.ts';
@@ -41,7 +39,7 @@ export default defineTarget({
     patienceMs: { oneOf: [300, 1000] },
     maxOutcomes: { least: 1, most: 64 },
     // An expired session leaves the outcome unknown (client.ts). With fewer sessions, that happens to most commands of
-    // 50 clients, and the run gets no verdict.
+    // 50 clients, and the verdict is unknown.
     maxSessions: { least: 20, most: 32 },
   },
   unrecorded: ['witnessed', 'promised', 'lastSlot'],

@@ -11,7 +11,6 @@
  *
  * A round says itself whether it is fast, so that every learner knows which quorum it needs.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { canonical, equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { flag, natural } from '../lib/replicated-log/messages.ts';
@@ -28,10 +27,6 @@ export type Vote = {
   readonly slot: number;
   readonly round: Round;
   readonly entry: Entry;
-  /**
-   * Message delays between the client and the receiver of this vote; 2 in a fast round. It is a measurement,
-   * not part of the algorithm.
-   */
   readonly delays: number;
 };
 
@@ -43,7 +38,6 @@ export function kindOf({ step }: Round): Kind {
   return step === CLASSIC_STEP ? 'classic' : 'recovered';
 }
 
-/** Negative if `a` is earlier than `b`, positive if it is later, otherwise 0. */
 export function compareRounds(a: Round, b: Round): number {
   return a.ballot - b.ballot || a.step - b.step;
 }
@@ -56,9 +50,8 @@ export function sameEntry(a: Entry, b: Entry): boolean {
 /** Caches the canonical texts of entries, because an entry is counted several times. */
 const texts = new WeakMap<Entry, string>();
 
-/** The same text for equal entries, and different texts for different ones. */
 export function textOfEntry(entry: Entry): string {
-  return getOrInsert(texts, entry, () => canonical(entry));
+  return texts.getOrInsertComputed(entry, () => canonical(entry));
 }
 
 function isRound(value: Json | undefined): value is Round {

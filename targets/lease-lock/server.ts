@@ -1,10 +1,6 @@
 /**
- * The lock server of lease-lock. It extends the common lock server (lib/guarded-resource/lock-server.ts) by two
- * things: clients can wait in line for a lock, and each grant has a fencing token, which is the lock's last
- * token plus one.
- *
- * The first client in line gets the lock as soon as it is released or its lease ends. The line is in memory
- * only. In a restart the waiting clients lose their connections, and ask again.
+ * The lock server of lease-lock. Clients can wait in a queue for a lock, and each grant has a fencing token, which is
+ * the lock's last token plus one. The queue is in memory only: after a restart, waiting clients ask again.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
@@ -15,19 +11,17 @@ import { assertSynced } from '../lib/storage/durable-state.ts';
 
 interface Waiter {
   readonly request: AcquireRequest;
-  /** Start and end of the wait, on the monotonic clock. */
   readonly since: number;
   readonly until: number;
+  /** Called with undefined if the wait is over without a grant. */
   settle(grant: Grant | undefined): void;
 }
 
-/** The answer to an acquire: the token, and how long the request waited in line. */
 type Grant = { readonly token: number; readonly waitedMs: number };
 
 export class LeaseLockServer extends LockServer {
-  readonly #lines = new Map<string, Waiter[]>();
-  /** The locks that have a timer for the end of their lease, and when it is due. */
-  readonly #watched = new Map<string, number>();
+  readonly #queues = new Map<string, Waiter[]>();
+  readonly #expiryTimers = new Map<string, number>();
 
   /** Faults that aim at leaders hit this node, because it alone grants locks. */
   override status(): NodeStatus {
@@ -39,8 +33,7 @@ export class LeaseLockServer extends LockServer {
   }
 
   /**
-   * Grants the lock within `waitMs`, or refuses. The client uses `waitedMs` to compute the earliest start of
-   * its lease.
+   * Grants the lock within `waitMs`, or refuses. The client uses `waitedMs` to compute the earliest start of its lease.
    */
   async #acquire(body: JsonObject): Promise<Json> {
     const grant = await this.#wait(acquireRequest(body), numberOf(body, 'waitMs'));
@@ -56,10 +49,9 @@ export class LeaseLockServer extends LockServer {
   }
 
   protected override freed(key: string): void {
-    this.#serve(key);
+    this.#serveQueue(key);
   }
 
-  /** Resolves when the lock is granted. Rejects with a refusal when the wait is over. */
   #wait(request: AcquireRequest, waitMs: number): Promise<Grant> {
     const since = this.context.clock.monotonic();
     return new Promise((resolve, reject) => {
@@ -68,46 +60,40 @@ export class LeaseLockServer extends LockServer {
         else resolve(grant);
       };
       const waiter = { request, since, until: since + waitMs, settle };
-      this.#lines.set(request.key, [...(this.#lines.get(request.key) ?? []), waiter]);
-      // A real clock moves between two readings, which would be too late for a client that does not wait.
-      this.#serve(request.key, since);
+      this.#queues.set(request.key, [...(this.#queues.get(request.key) ?? []), waiter]);
+      // `since` counts as the current time. With a new reading of the clock, a `waitMs` of 0 would be over already.
+      this.#serveQueue(request.key, since);
       this.context.timers.after(waitMs, () => this.#giveUp(waiter));
     });
   }
 
   #giveUp(waiter: Waiter): void {
     const { key } = waiter.request;
-    const line = this.#lines.get(key) ?? [];
-    if (!line.includes(waiter)) return;
+    const queue = this.#queues.get(key) ?? [];
+    if (!queue.includes(waiter)) return;
     const freeAt = this.holder(key)?.expires ?? this.now();
-    always((this.#watched.get(key) ?? Infinity) <= freeAt, 'a client waits only until the lock is free', {
-      key,
-    });
-    sometimes(line.length > 1, 'a client gives up while others wait');
-    this.#setLine(
-      key,
-      line.filter((other) => other !== waiter),
-    );
+    const hasTimerInTime = (this.#expiryTimers.get(key) ?? Infinity) <= freeAt;
+    always(hasTimerInTime, 'a client waits only until the lock is free', { key });
+    sometimes(queue.length > 1, 'a client gives up while others wait');
+    this.#setQueue(key, queue.toSpliced(queue.indexOf(waiter), 1));
     waiter.settle(undefined);
   }
 
-  /** Grants the lock to the first in line if it is free. Otherwise tries again when its lease ends. */
-  #serve(key: string, now = this.context.clock.monotonic()): void {
-    const line = this.#lines.get(key);
-    if (line === undefined) return;
+  /** Grants the lock to the first waiter if it is free. Otherwise tries again when its lease ends. */
+  #serveQueue(key: string, now = this.context.clock.monotonic()): void {
+    const queue = this.#queues.get(key);
+    if (queue === undefined) return;
     const lease = this.holder(key);
     if (lease !== undefined) {
-      this.#watch(key, lease.expires);
+      this.#serveAtExpiry(key, lease.expires);
       return;
     }
-    const [first, ...rest] = line;
-    this.#setLine(key, rest);
-    always(
-      rest.every(({ since }) => since >= first.since),
-      'clients get a lock in the order in which they asked',
-    );
+    const [first, ...rest] = queue;
+    this.#setQueue(key, rest);
+    const isOldest = rest.every(({ since }) => since >= first.since);
+    always(isOldest, 'clients get a lock in the order in which they asked');
     first.settle(this.#grantTo(first, now));
-    this.#serve(key, now);
+    this.#serveQueue(key, now);
   }
 
   /** Grants the lock, unless this node was paused for so long that the client has given up. */
@@ -117,26 +103,24 @@ export class LeaseLockServer extends LockServer {
     this.grant(request);
     const grant = { token: this.fence(request.key), waitedMs: now - since };
     always(grant.token > last, 'each grant has a greater token');
-    always(
-      since + grant.waitedMs <= this.context.clock.monotonic() + 1,
-      'a client is not told of a longer wait than it had',
-    );
+    const isWaitPlausible = since + grant.waitedMs <= this.context.clock.monotonic() + 1;
+    always(isWaitPlausible, 'a client is not told of a longer wait than it had');
     sometimes(grant.waitedMs > 0, 'a client gets the lock after waiting in line');
     return grant;
   }
 
-  /** The timer of an earlier lease will do, unless that lease was longer and was released. */
-  #watch(key: string, expires: number): void {
-    if ((this.#watched.get(key) ?? Infinity) <= expires) return;
-    this.#watched.set(key, expires);
+  /** Serves the queue when the lease expires. No new timer is needed if an existing one fires by then. */
+  #serveAtExpiry(key: string, expires: number): void {
+    if ((this.#expiryTimers.get(key) ?? Infinity) <= expires) return;
+    this.#expiryTimers.set(key, expires);
     this.context.timers.after(Math.max(expires - this.now(), 0), () => {
-      if (this.#watched.get(key) === expires) this.#watched.delete(key);
-      this.#serve(key);
+      if (this.#expiryTimers.get(key) === expires) this.#expiryTimers.delete(key);
+      this.#serveQueue(key);
     });
   }
 
-  #setLine(key: string, line: readonly Waiter[]): void {
-    if (line.length === 0) this.#lines.delete(key);
-    else this.#lines.set(key, [...line]);
+  #setQueue(key: string, queue: readonly Waiter[]): void {
+    if (queue.length === 0) this.#queues.delete(key);
+    else this.#queues.set(key, [...queue]);
   }
 }

@@ -21,8 +21,8 @@ import {
 } from '../lib/guarded-resource/lock-service.ts';
 import { lockServersOf } from '../lib/guarded-resource/roles.ts';
 
-/** Longest wait in line, and the part of the operation's time that is reserved for the answer. */
-const WAIT_MS = 1500;
+const QUEUE_WAIT_MS_MAX = 1500;
+/** The part of the operation's time that is reserved for the answer. */
 const ANSWER_MS = 500;
 /** Longest pause before a server that is down is asked again. */
 const RETRY_MS = 100;
@@ -40,15 +40,15 @@ export class LeaseLockService implements LockService {
 
   async acquire(lock: Json, owner: string, deadline: number): Promise<Asked<Grant>> {
     const { context } = this;
-    const until = Math.min(context.now() + WAIT_MS, deadline - ANSWER_MS);
+    const until = Math.min(context.now() + QUEUE_WAIT_MS_MAX, deadline - ANSWER_MS);
     let uncertain = false;
     for (let attempt = 1; ; attempt++) {
       const [reply, grant] = await this.#tryOnce(lock, `${owner}/${attempt}`, until, deadline);
       if (grant !== undefined) return { kind: 'done', value: grant };
       const pauseMs = context.random.between(0, RETRY_MS);
-      if (!mayPass(reply) || context.now() + pauseMs > until) {
-        const came = notDone(reply);
-        return uncertain ? { ...came, kind: 'unknown' } : came;
+      if (!isTransient(reply) || context.now() + pauseMs > until) {
+        const failure = notDone(reply);
+        return uncertain ? { ...failure, kind: 'unknown' } : failure;
       }
       uncertain ||= reply.kind === 'lost';
       await context.sleep(pauseMs);
@@ -57,20 +57,20 @@ export class LeaseLockService implements LockService {
 
   /** Sends one request, under an owner name of its own. If the answer is lost, the lease has no holder and expires. */
   async #tryOnce(lock: Json, owner: string, until: number, deadline: number): Promise<[Reply, Grant?]> {
-    const asked = this.context.now();
-    const waitMs = Math.max(0, until - asked);
+    const sentAt = this.context.now();
+    const waitMs = Math.max(0, until - sentAt);
     const reply = await this.#call('acquire', { key: lock, owner, ttlMs: this.#ttlMs, waitMs }, deadline);
     const { token, waitedMs } = reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body : {};
     if (typeof token !== 'number' || typeof waitedMs !== 'number') return [reply];
     // The server measured the wait on its own clock, which may be faster.
-    return [reply, { owner, token, validUntil: this.validUntil(asked + waitedMs * (1 - DRIFT)) }];
+    return [reply, { owner, token, validUntil: this.validUntil(sentAt + waitedMs * (1 - DRIFT)) }];
   }
 
   async renew(lock: Json, grant: Grant, deadline: number): Promise<Asked<Grant>> {
-    const asked = this.context.now();
+    const sentAt = this.context.now();
     const reply = await this.#call('renew', { key: lock, owner: grant.owner }, deadline);
     if (reply.kind !== 'answer') return notDone(reply);
-    return { kind: 'done', value: { ...grant, validUntil: this.validUntil(asked) } };
+    return { kind: 'done', value: { ...grant, validUntil: this.validUntil(sentAt) } };
   }
 
   async release(lock: Json, { owner }: Grant, deadline: number): Promise<Asked<null>> {
@@ -78,7 +78,6 @@ export class LeaseLockService implements LockService {
     return reply.kind === 'answer' ? { kind: 'done', value: null } : notDone(reply);
   }
 
-  /** The earliest end of a lease that was granted no earlier than `granted`. */
   protected validUntil(granted: number): number {
     return leaseEnd(granted, this.#ttlMs);
   }
@@ -89,8 +88,8 @@ export class LeaseLockService implements LockService {
   }
 }
 
-/** True if the server may come back soon. The client then asks again instead of giving up. */
-function mayPass(reply: Reply): boolean {
+/** True if the server may come back soon, so that the client should ask again. */
+function isTransient(reply: Reply): boolean {
   return reply.kind === 'lost' || (reply.kind === 'refused' && reply.unreachable === true);
 }
 

@@ -7,9 +7,9 @@ import { Refusal } from '../../harness/node/program.ts';
 import { malformed } from './requests.ts';
 import { bytesOf, PIECE_BYTES_MAX } from './sizes.ts';
 
-/** The largest request. It fits into a link's queue behind the unanswered messages. */
+/** A request of this size still fits into a link's queue behind the unanswered messages. */
 const REQUEST_BYTES_MAX = 2 * PIECE_BYTES_MAX;
-/** The default suits a log, which sends its commands at its own pace. */
+/** This default exceeds a link's queue. A replicated log can afford that, because it has its own flow control. */
 const BACKLOG_BYTES_MAX = 12 * PIECE_BYTES_MAX;
 
 export class Backlog {
@@ -20,13 +20,13 @@ export class Backlog {
     this.#bytesMax = bytesMax;
   }
 
-  /** Calls `pass`, and counts the request until it is answered. Throws a Refusal if others leave no room for it. */
-  admit<Answer>(request: Json, pass: () => Promise<Answer>): Promise<Answer> {
+  /** Calls `send`, and counts the request until it is answered. Throws a Refusal if the backlog is full. */
+  admit<Answer>(request: Json, send: () => Promise<Answer>): Promise<Answer> {
     const bytes = bytesOf(request);
     if (bytes > REQUEST_BYTES_MAX) throw malformed('body', `must have at most ${REQUEST_BYTES_MAX} bytes`);
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax)
       throw new Refusal(`busy: requests of ${this.#bytes} bytes are in progress; try again`);
-    const answer = pass();
+    const answer = send();
     this.#bytes += bytes;
     const release = (): number => (this.#bytes -= bytes);
     answer.then(release, release);

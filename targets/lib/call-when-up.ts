@@ -7,10 +7,7 @@ import type { Reply } from '../../harness/cluster/cluster.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 
-/**
- * Pause after a request that did not get through. Without it, a dead node would fill the history with failures and
- * unknown outcomes.
- */
+/** Without a pause, a dead node would fill the history with failures and unknown outcomes. */
 const PAUSE_MS = 100;
 
 export async function callWhenUp(
@@ -26,6 +23,7 @@ export async function callWhenUp(
     const isDown = reply.kind === 'refused' && reply.unreachable === true;
     const gotThrough = reply.kind !== 'lost' && !isDown;
     if (gotThrough || context.now() + PAUSE_MS >= deadline) return reply;
+    // A lost request gets the pause too, but is not sent again.
     await context.sleep(PAUSE_MS);
     if (!isDown) return reply;
   }

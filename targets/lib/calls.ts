@@ -9,16 +9,13 @@ import { isJsonObject, received, type Json, type JsonObject } from '../../harnes
 import { always, rarely } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId, NodeTimers } from '../../harness/node/program.ts';
 
-/**
- * Time after which a request without an answer is sent again. It doubles each time, to spare a node that is slow. With
- * both numbers in one object, V8 discards the optimised code of `#call` again and again.
- */
-const FIRST_AGAIN_MS = 100;
-const LONGEST_AGAIN_MS = 1000;
+/** The interval between retries doubles from the first to the longest, to spare a node that is slow. */
+const FIRST_RETRY_MS = 100;
+const LONGEST_RETRY_MS = 1000;
 /** A large transfer is not repeated before it could have arrived at this rate. Early copies would only slow it down. */
 const BYTES_PER_MS = 1000;
-/** A copy that is sent within this time often arrives while the receiver still works on the request. */
-const EARLY_COPY_MS = 5;
+/** A duplicate that is sent within this time often arrives while the receiver still works on the request. */
+const EARLY_DUPLICATE_MS = 5;
 
 const NO_BYTES = new Uint8Array();
 
@@ -40,7 +37,6 @@ export type CallHandler = (from: NodeId, request: JsonObject, bytes: Uint8Array)
 export interface Transfer {
   readonly timeoutMs: number;
   readonly bytes?: Uint8Array;
-  /** The expected size of the answer's binary part. */
   readonly answerBytes?: number;
 }
 
@@ -48,13 +44,12 @@ export function pause(timers: NodeTimers, ms: number): Promise<void> {
   return new Promise((resolve) => void timers.after(ms, resolve));
 }
 
-/** The calls of one node. A node can also ask itself. */
 export class Calls {
   readonly #context: NodeContext;
   readonly #handler: CallHandler;
   /** Unique to this start of the node, so that an answer to an earlier incarnation is never mistaken for a new one. */
   readonly incarnation: string;
-  readonly #open = new Map<string, (answer: JsonObject, bytes?: Uint8Array) => void>();
+  readonly #pending = new Map<string, (answer: JsonObject, bytes?: Uint8Array) => void>();
   #count = 0;
 
   constructor(context: NodeContext, handler: CallHandler) {
@@ -86,11 +81,11 @@ export class Calls {
     const id = `${this.incarnation}/${++this.#count}`;
     const deadline = clock.monotonic() + timeoutMs;
     const travelMs = ((bytes?.length ?? 0) + answerBytes) / BYTES_PER_MS;
-    let againMs = FIRST_AGAIN_MS;
-    let cancel = (): void => undefined;
+    let retryMs = FIRST_RETRY_MS;
+    let cancelRetry = (): void => undefined;
     const settle: typeof done = (...answer) => {
-      cancel();
-      this.#open.delete(id);
+      cancelRetry();
+      this.#pending.delete(id);
       done(...answer);
     };
     const send = (): void => {
@@ -100,15 +95,15 @@ export class Calls {
         return;
       }
       this.#send(to, { id, request }, bytes);
-      cancel = timers.after(Math.min(leftMs, againMs + travelMs), send);
-      againMs = Math.min(2 * againMs, LONGEST_AGAIN_MS);
+      cancelRetry = timers.after(Math.min(leftMs, retryMs + travelMs), send);
+      retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS);
     };
-    always(!this.#open.has(id), 'no two open calls have the same id');
-    this.#open.set(id, settle);
+    always(!this.#pending.has(id), 'no two open calls have the same id');
+    this.#pending.set(id, settle);
     send();
     if (rarely('repeat a request early')) {
-      timers.after(random.between(0, EARLY_COPY_MS) + travelMs, () => {
-        if (this.#open.has(id)) this.#send(to, { id, request }, bytes);
+      timers.after(random.between(0, EARLY_DUPLICATE_MS) + travelMs, () => {
+        if (this.#pending.has(id)) this.#send(to, { id, request }, bytes);
       });
     }
   }
@@ -122,10 +117,10 @@ export class Calls {
   async #receive(from: NodeId, message: Json, bytes: Uint8Array = NO_BYTES): Promise<void> {
     if (!isJsonObject(message) || typeof message.id !== 'string') return;
     const { id, request = null, answer = null } = message;
-    if (isJsonObject(answer)) this.#open.get(id)?.(answer, bytes);
+    if (isJsonObject(answer)) this.#pending.get(id)?.(answer, bytes);
     if (!isJsonObject(request)) return;
-    const given = await this.#handler(from, request, bytes);
-    if (given instanceof WithBytes) this.#send(from, { id, answer: given.body }, given.bytes);
-    else if (given !== undefined) this.#send(from, { id, answer: given });
+    const result = await this.#handler(from, request, bytes);
+    if (result instanceof WithBytes) this.#send(from, { id, answer: result.body }, result.bytes);
+    else if (result !== undefined) this.#send(from, { id, answer: result });
   }
 }

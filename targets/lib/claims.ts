@@ -12,10 +12,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import type { Claim, Happenings, Need } from '../../harness/run/target/claim.ts';
 import type { Variant } from '../../harness/run/target/target.ts';
 
-/**
- * Faults that restore an old disk or delete synced data. A node then forgets its promises, and all safety
- * properties depend on those.
- */
+/** Faults that restore an old disk or delete synced data. Every safety property depends on that data. */
 const LOSES_SYNCED_DATA = ['files'];
 
 /** A safety property. It holds under every fault that leaves synced data on disk. */
@@ -23,7 +20,6 @@ export function safe(property: string, checker: string, ...needs: readonly Need[
   return { property, checker, under: { except: LOSES_SYNCED_DATA }, needs };
 }
 
-/** Narrows a claim to these kinds of its checker's problems. */
 export function narrowTo(kinds: readonly string[], claim: Claim): Claim {
   return { ...claim, violatedBy: kinds };
 }
@@ -36,12 +32,10 @@ export function succeeded({ history }: Happenings, f: string): Operation[] {
   return history.filter((entry) => entry.type === 'ok' && entry.f === f);
 }
 
-/** The result of this checker, or undefined if it did not run. */
 export function checked({ checks }: Happenings, checker: string): Happenings['checks'][number] | undefined {
   return checks.find((check) => check.checker === checker);
 }
 
-/** The remedy for needs that only a change of members can meet. */
 export const CHANGE_MEMBERS = 'add membership to --nemesis, or run longer';
 
 /** The need of claims that the checker `placement` tests: the list of members changed. */
@@ -75,15 +69,10 @@ export const noNodeFails: Claim = {
   under: { except: ['disk', 'bit-flip', 'descriptors', ...LOSES_SYNCED_DATA] },
 };
 
-/**
- * The claim that the system makes progress. It excludes faults that damage files: a node with damaged files stays down,
- * so a majority may be missing afterwards.
- *
- * @param of the part of the cluster that must be healthy
- */
-export function progressOf(of: 'majority' | 'cluster'): Claim {
+/** The claim of progress. It excludes faults that damage files, because a node with damaged files stays down. */
+export function progressOf(healthyPart: 'majority' | 'cluster'): Claim {
   return {
-    property: `progress of a healthy ${of}`,
+    property: `progress of a healthy ${healthyPart}`,
     checker: 'progress',
     under: { except: ['bit-flip', ...LOSES_SYNCED_DATA] },
   };

@@ -7,11 +7,10 @@ import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { ClientFactory } from '../../harness/client/client.ts';
 
 const LABEL = /^\S{1,40} \((\d+) bytes\)/;
-/** The number of positions in the filler at which a value can begin, so that pieces of two values differ. */
+/** Each value begins at one of this many positions in the filler, so that pieces of two values differ. */
 const OFFSETS = 997;
 const BEGINNING_LENGTH = 18;
 
-/** The label of a value with this many bytes. */
 export function large(id: number | string, bytes: number): string {
   return `${id} (${bytes} bytes)`;
 }
@@ -21,49 +20,49 @@ export function beginningOf(value: Json): string {
   return canonical(value).slice(0, BEGINNING_LENGTH);
 }
 
-/** The same client, which sends the values that labels stand for. */
+/** Wraps a client so that it expands labels in requests, and turns large values in responses back into labels. */
 export function withLargeValues(factory: ClientFactory): ClientFactory {
   return (context) => {
     const client = factory(context);
     return {
       async invoke(invocation, timeoutMs) {
-        const value = mapTexts(invocation.value, expanded);
+        const value = mapStrings(invocation.value, expandLabel);
         if (value !== invocation.value) invocation = { ...invocation, value };
         const completion = await client.invoke(invocation, timeoutMs);
         if (completion.type !== 'ok') return completion;
-        return { ...completion, value: mapTexts(completion.value, shrunk) };
+        return { ...completion, value: mapStrings(completion.value, toLabel) };
       },
     };
   };
 }
 
-function expanded(text: string): string {
+function expandLabel(text: string): string {
   const [label, bytes] = LABEL.exec(text) ?? [];
   if (label !== text) return text;
   const offset = Array.from(label).reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % OFFSETS, 0);
   return label + filler(offset + Number(bytes)).slice(offset + label.length);
 }
 
-function shrunk(text: string): string {
+function toLabel(text: string): string {
   const [label] = LABEL.exec(text) ?? [];
   if (label === undefined) return text;
-  return text === expanded(label) ? label : `damaged: ${label}`;
+  return text === expandLabel(label) ? label : `damaged: ${label}`;
 }
 
-let counted = '';
+let fillerCache = '';
 
 /** A text in which each word is its own position, so that no two pieces are alike. */
 function filler(length: number): string {
-  while (counted.length < length) counted += ` ${counted.length}`;
-  return counted.slice(0, length);
+  while (fillerCache.length < length) fillerCache += ` ${fillerCache.length}`;
+  return fillerCache.slice(0, length);
 }
 
 /** Changes every text inside the value. Returns the value itself if none changes. */
-function mapTexts(value: Json, change: (text: string) => string): Json {
+function mapStrings(value: Json, change: (text: string) => string): Json {
   if (typeof value === 'string') return change(value);
   if (typeof value !== 'object' || value === null) return value;
   const parts = Object.values<Json>(value);
-  const changed = parts.map((part) => mapTexts(part, change));
+  const changed = parts.map((part) => mapStrings(part, change));
   if (changed.every((part, at) => part === parts[at])) return value;
   if (!isJsonObject(value)) return changed;
   return Object.fromEntries(Object.keys(value).map((name, at) => [name, changed[at]]));

@@ -1,7 +1,6 @@
 /** The order of node names, by which nodes and clients agree on the roles in a cluster. */
 import type { NodeId } from '../../harness/node/program.ts';
 
-/** Sorts `n2` before `n10`. */
 export function inOrder(a: NodeId, b: NodeId): number {
   return a.length - b.length || (a < b ? -1 : 1);
 }

@@ -7,7 +7,6 @@
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 
-/** The type of an option: a test, and its description for error messages. */
 export interface Setting {
   readonly expected: string;
   readonly accepts: (value: Json) => boolean;
@@ -15,7 +14,6 @@ export interface Setting {
 
 const isPositive = (value: Json): boolean => typeof value === 'number' && value > 0;
 
-/** A duration in milliseconds, or another quantity above zero. */
 export const positive: Setting = { expected: 'a positive number', accepts: isPositive };
 
 export const count: Setting = {
@@ -69,12 +67,10 @@ export function splitOptions(table: OptionTable, given: JsonObject): [own: JsonO
   return [part(true), part(false)];
 }
 
-/** The options of every target that elects a leader. */
+/** The options that every target with a leader has. Their defaults below let other targets pass the check. */
 type Timing = { readonly heartbeatMs?: number; readonly electionTimeoutMs?: readonly [number, number] };
 
-/**
- * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
- */
+/** Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option. */
 export function parseOptions<Table extends OptionTable>(
   target: string,
   table: Table,
@@ -104,7 +100,6 @@ export function parseOptions<Table extends OptionTable>(
   return options;
 }
 
-/** `parseOptions` for one target and its table. */
 export function createOptionParser<Table extends OptionTable>(
   target: string,
   table: Table,

@@ -16,15 +16,15 @@ export function askUntil(
   isEnough: (answers: Answers) => boolean,
 ): Promise<Answers | undefined> {
   const answers = new Map<NodeId, JsonObject>();
-  let open = nodes.length;
+  let pending = nodes.length;
   return new Promise((resolve) => {
-    if (open === 0) resolve(undefined);
+    if (pending === 0) resolve(undefined);
     for (const node of nodes) {
       void ask(node).then((answer) => {
-        open -= 1;
+        pending -= 1;
         if (answer !== undefined) answers.set(node, answer);
         if (isEnough(answers)) resolve(new Map(answers));
-        else if (open === 0) resolve(undefined);
+        else if (pending === 0) resolve(undefined);
       });
     }
   });

@@ -6,7 +6,6 @@ export function malformed(field: string, rule: string): Refusal {
   return new Refusal(`bad-request: "${field}" ${rule}`);
 }
 
-/** The key as canonical JSON. Keys can be any JSON. */
 export function keyOf({ key = null }: JsonObject): string {
   return canonical(key);
 }

@@ -1,8 +1,7 @@
 /**
- * The limits on what clients send to the targets, and the means to keep messages below the network's 16 MiB. A node
- * dies of a message that is too large, so whatever it gathers into one message is limited by bytes, not by count.
+ * Size limits for requests, and helpers that keep messages below the network's 16 MiB. Sending a larger message crashes
+ * a node, so whatever a node gathers into one message is limited by bytes, not by count.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { textBytes, textBytesAtMost, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { RequestHandler } from '../../harness/node/program.ts';
 import { malformed } from './requests.ts';
@@ -20,7 +19,6 @@ export const PIECE_BYTES_MAX = 4 * MIB;
 /** Up to this size, a cheap upper bound stands in for the exact size. */
 const SMALL_BYTES = 4096;
 
-/** The fields of requests that hold a key, name or id. */
 const KEY_FIELDS: ReadonlySet<string> = new Set(['key', 'id', 'owner', 'holder', 'name', 'path']);
 
 /** Whether the value has at most this many bytes as JSON. It encodes only values that are near the limit. */
@@ -29,14 +27,14 @@ export function fits(value: Json, bytesMax = VALUE_BYTES_MAX): boolean {
 }
 
 /** A large entry of a log is measured once, however many replicas it goes to. Entries never change. */
-const measured = new WeakMap<object, number>();
+const sizeCache = new WeakMap<object, number>();
 
 /** The size of an entry as JSON. For a small entry it is an upper bound. */
 export function bytesOf(entry: Json): number {
   const bound = textBytesAtMost(entry);
   if (bound <= SMALL_BYTES) return bound;
   if (typeof entry !== 'object' || entry === null) return textBytes(entry);
-  return getOrInsert(measured, entry, () => textBytes(entry));
+  return sizeCache.getOrInsertComputed(entry, () => textBytes(entry));
 }
 
 export function isLarge(entry: Json): boolean {
@@ -59,7 +57,6 @@ export function firstPiece<T>(
   return piece;
 }
 
-/** All items, in as many pieces as they need. */
 export function inPieces<T>(
   all: readonly T[],
   sizeOf: (item: T) => number,
@@ -67,8 +64,11 @@ export function inPieces<T>(
   countMax = Infinity,
 ): T[][] {
   const pieces: T[][] = [];
-  for (let at = 0; at < all.length; at += pieces[pieces.length - 1].length)
-    pieces.push(firstPiece(all.slice(at, at + countMax), sizeOf, bytesMax).items);
+  for (let start = 0; start < all.length;) {
+    const { items } = firstPiece(all.slice(start, start + countMax), sizeOf, bytesMax);
+    pieces.push(items);
+    start += items.length;
+  }
   return pieces;
 }
 
@@ -79,16 +79,16 @@ export function pageOf<T extends Json>(all: readonly T[]): readonly T[] {
 
 type Handlers = Readonly<Record<string, RequestHandler>>;
 
-/** The same handlers, which first refuse a request that is too large or too deep, or has a number like 1e999. */
+/** Wraps handlers so that they reject a request that is too large or too deep, or has a number like 1e999. */
 export function withinLimits(handlers: Handlers, fieldBytesMax = VALUE_BYTES_MAX): Handlers {
   const guarded = Object.entries(handlers).map(([name, handler]): [string, RequestHandler] => [
     name,
-    (body) => handler(limited(body, fieldBytesMax)),
+    (body) => handler(checkLimits(body, fieldBytesMax)),
   ]);
   return Object.fromEntries(guarded);
 }
 
-function limited(body: JsonObject, fieldBytesMax: number): JsonObject {
+function checkLimits(body: JsonObject, fieldBytesMax: number): JsonObject {
   for (const field in body) {
     // Depth comes first, because measuring is recursive.
     const flaw = nonJsonPart(body[field]);

@@ -19,8 +19,8 @@ export function nonJsonPart(value: unknown, depth = 0): string | undefined {
   const parts = Object.values(value);
   for (let at = 0; at < parts.length; at++) {
     const flaw = nonJsonPart(parts[at], depth + 1);
-    if (flaw !== undefined)
-      return depth === 0 ? `${flaw} in ${JSON.stringify(Object.keys(value)[at])}` : flaw;
+    if (flaw === undefined) continue;
+    return depth === 0 ? `${flaw} in ${JSON.stringify(Object.keys(value)[at])}` : flaw;
   }
   return undefined;
 }

@@ -6,7 +6,7 @@
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeId, NodeStatus } from '../../harness/node/program.ts';
 
-/** For each peer, the least values of some fields of its status. */
+/** For each peer, lower bounds on some fields of its status. */
 type Witnessed = Record<NodeId, Record<string, number>>;
 
 export class Witness {
@@ -15,16 +15,15 @@ export class Witness {
   /** From now on, this field of the peer's status must never be below `least`. */
   note(peer: NodeId, field: string, least: number): void {
     const fields = (this.#witnessed[peer] ??= {});
-    if (!(fields[field] >= least)) fields[field] = least;
+    fields[field] = Math.max(fields[field] ?? least, least);
   }
 
-  /** The fields to add to this node's status. */
   status(): JsonObject {
     return { witnessed: this.#witnessed };
   }
 }
 
-/** The invariant: no node has fallen below what it told another one. */
+/** The invariant that no node's status is below a value that the node has reported as durable to a peer. */
 export function noneForgets(statuses: Readonly<Record<NodeId, NodeStatus>>): boolean {
   for (const node in statuses) {
     const witnessed = (statuses[node]['witnessed'] ?? {}) as Witnessed;

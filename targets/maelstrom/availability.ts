@@ -11,66 +11,62 @@ import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { nodeOf } from '../../harness/history/words.ts';
 import { inOrder } from '../lib/node-order.ts';
 
-/** Rounds down, so that only a run without any error shows 100%. */
+/** Rounds down, so that only a run without any error shows 100%. The tiny addend cancels floating-point error. */
 const percent = (share: number): string => `${Math.floor(share * 10_000 + 1e-9) / 100}%`;
 
-const isMissed = ({ completion }: Call): boolean => completion?.type !== 'ok';
+const hasFailed = ({ completion }: Call): boolean => completion?.type !== 'ok';
 
-/** From the first miss to the one after which the share was out of reach. */
-function windowOf(missed: readonly Call[], total: number, least: number): [number, number] {
-  const ends = missed.map(({ invoke, completion = invoke }) => completion.time).sort((a, b) => a - b);
-  return [missed[0].invoke.time, ends[ends.findIndex((_, before) => (total - before - 1) / total < least)]];
+/** From the first failure to the one after which the required share was out of reach. */
+function findFailureWindow(failed: readonly Call[], total: number, required: number): [number, number] {
+  const ends = failed.map(({ invoke, completion = invoke }) => completion.time).sort((a, b) => a - b);
+  const decisive = ends.findIndex((_, earlier) => (total - earlier - 1) / total < required);
+  return [failed[0].invoke.time, ends[decisive]];
 }
 
-function sharesByNode(calls: readonly Call[], least: number): TableFigure {
-  const byNode = [...Map.groupBy(calls, (call) => nodeOf(call) ?? 'unknown')].sort(([a], [b]) =>
-    inOrder(a, b),
-  );
+function sharesByNode(calls: readonly Call[], required: number): TableFigure {
+  const byNode = [...Map.groupBy(calls, (call) => nodeOf(call) ?? 'unknown')];
+  byNode.sort(([a], [b]) => inOrder(a, b));
   return {
     shape: 'table',
     title: 'Operations by node',
     columns: ['Node', 'Operations', 'Succeeded', 'Errors'],
-    rows: byNode.map(([node, own]) => {
-      const errors = own.filter(isMissed).map(({ completion }) => completion);
-      const share = (own.length - errors.length) / own.length;
-      return [
-        node,
-        own.length,
-        share < least ? { wrong: percent(share) } : percent(share),
-        errorWords(errors),
-      ];
+    rows: byNode.map(([node, nodeCalls]) => {
+      const errors = nodeCalls.filter(hasFailed).map(({ completion }) => completion);
+      const share = (nodeCalls.length - errors.length) / nodeCalls.length;
+      const shareCell = share < required ? { wrong: percent(share) } : percent(share);
+      return [node, nodeCalls.length, shareCell, errorWords(errors)];
     }),
   };
 }
 
-/** `availability`: false if less than this share of the operations succeeded. */
-export function availability(least: number): Checker {
+/** The checker `availability`, which fails if less than the `required` share of the operations succeeded. */
+export function availability(required: number): Checker {
   return {
     name: 'availability',
     check(history) {
       // The topology belongs to the setup.
       const calls = pairCalls(history).filter(({ invoke }) => invoke.f !== 'topology');
-      const missed = calls.filter(isMissed);
-      const served = calls.length - missed.length;
-      const share = calls.length === 0 ? 1 : served / calls.length;
+      const failed = calls.filter(hasFailed);
+      const succeeded = calls.length - failed.length;
+      const share = calls.length === 0 ? 1 : succeeded / calls.length;
       const summary =
-        `${formatCount(served)} of ${plural(calls.length, 'operation')} succeeded (${percent(share)}), ` +
-        `and at least ${percent(least)} must succeed.`;
+        `${formatCount(succeeded)} of ${plural(calls.length, 'operation')} succeeded (${percent(share)}), ` +
+        `and at least ${percent(required)} must succeed.`;
       const problem = (): Problem => ({
         title: 'Too few operations succeeded',
-        explanation: `${summary} The errors were ${errorWords(missed.map(({ completion }) => completion))}.`,
-        operations: entriesOf([missed[0]]),
+        explanation: `${summary} The errors were ${errorWords(failed.map(({ completion }) => completion))}.`,
+        operations: entriesOf([failed[0]]),
         kind: 'unavailable',
-        sentence: `${formatCount(missed.length)} of ${plural(calls.length, 'operation')} did not succeed.`,
-        mismatch: { expected: `an availability of ${percent(least)}`, got: percent(share) },
-        window: windowOf(missed, calls.length, least),
-        nodes: [...new Set(missed.flatMap((call) => nodeOf(call) ?? []))],
-        figures: [sharesByNode(calls, least)],
+        sentence: `${formatCount(failed.length)} of ${plural(calls.length, 'operation')} did not succeed.`,
+        mismatch: { expected: `an availability of ${percent(required)}`, got: percent(share) },
+        window: findFailureWindow(failed, calls.length, required),
+        nodes: [...new Set(failed.flatMap((call) => nodeOf(call) ?? []))],
+        figures: [sharesByNode(calls, required)],
       });
       return {
-        valid: share >= least,
+        valid: share >= required,
         summary,
-        problems: share >= least ? [] : [problem()],
+        problems: share >= required ? [] : [problem()],
         examined: { judged: calls.length },
         details: { okFraction: share },
       };

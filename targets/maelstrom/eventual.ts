@@ -42,8 +42,8 @@ const THINNED_AFTER = 3000;
 const DELTA_MAX = 5;
 
 /**
- * Rare reads miss the last moments in which a node lacks an element, and leave more room for additions. People compare
- * both figures with limits. A tenth more operations lose less than 0.5% of the reads, so a test of 30 s is still timed.
+ * Latencies and messages per operation are measured only while reads are frequent, because rare reads distort both.
+ * Up to a tenth beyond `THINNED_AFTER`, less than 0.5% of the reads are missing, so a test of 30 s is still measured.
  */
 const eventualSet = eventualSetTimed({
   operationsMax: 1.1 * THINNED_AFTER,
@@ -55,18 +55,13 @@ const eventualSet = eventualSetTimed({
 function readEveryNode(settleMs: number): NonNullable<Workload['finalGenerator']> {
   return ({ concurrency, nodes = [], clientNodes = nodes }) => {
     const reads = clientNodes.map((node) => untilOk(repeat(op(FINAL_READ, node))));
-    const shares = Map.groupBy(reads, (_, place) => place % concurrency);
-    return phases(
-      sleep(settleMs),
-      reserve(
-        [...shares.values()].map((own) => [1, sequence(...own)]),
-        nothing,
-      ),
-    );
+    const readsByThread = Map.groupBy(reads, (_, index) => index % concurrency);
+    const threads = [...readsByThread.values()].map((group): [number, Generator] => [1, sequence(...group)]);
+    return phases(sleep(settleMs), reserve(threads, nothing));
   };
 }
 
-function readsOf(...result: NonNullable<Request['result']>): Requests {
+function readRequests(...result: NonNullable<Request['result']>): Requests {
   return {
     read: () => ({ type: 'read', result }),
     [FINAL_READ]: ({ value }) => ({ type: 'read', to: [value as NodeId], result }),
@@ -79,9 +74,10 @@ const READS = {
 };
 
 function addAndRead(f: string): Generator {
-  return fromFunction((index, { random }) =>
-    random.chance(Math.min(1, THINNED_AFTER / index) / 2) ? { f: 'read', value: null } : { f, value: index },
-  );
+  return fromFunction((index, { random }) => {
+    const readShare = Math.min(1, THINNED_AFTER / index) / 2;
+    return random.chance(readShare) ? { f: 'read', value: null } : { f, value: index };
+  });
 }
 
 const announceTopology = onThreads((thread) => thread === 0, untilOk(repeat(op('topology'))));
@@ -109,7 +105,7 @@ export const broadcast = adjustable(
           body: { topology: neighbours(topology, nodes) },
         }),
         broadcast: ({ value }) => ({ type: 'broadcast', body: { message: value } }),
-        ...readsOf('messages', listOf(VALUE)),
+        ...readRequests('messages', listOf(VALUE)),
       },
       checkers: [eventualSet],
     }),
@@ -124,24 +120,24 @@ export const gSet = adjustable(SETTLING, ({ settleMs }) =>
     finalGenerator: readEveryNode(settleMs),
     requests: {
       add: ({ value }) => ({ type: 'add', body: { element: value } }),
-      ...readsOf('value', listOf(VALUE)),
+      ...readRequests('value', listOf(VALUE)),
     },
     checkers: [eventualSet],
   }),
 );
 
-function counter(name: string, least: number): Adjustable<z.input<typeof SETTLING>> {
-  const add = op('add', (random) => least + random.int(DELTA_MAX - least + 1));
+function counter(name: string, deltaMin: number): Adjustable<z.input<typeof SETTLING>> {
+  const add = op('add', (random) => deltaMin + random.int(DELTA_MAX - deltaMin + 1));
   return adjustable(SETTLING, ({ settleMs }) =>
     workloadOf({
       name,
-      summary: `add to a counter (${least} to ${DELTA_MAX} each time); all nodes must eventually return the sum`,
+      summary: `add to a counter (${deltaMin} to ${DELTA_MAX} each time); all nodes must eventually return the sum`,
       operations: { add: '{ value } adds an integer to the counter', ...READS },
       generator: () => mix(repeat(add), repeat(op('read'))),
       finalGenerator: readEveryNode(settleMs),
       requests: {
         add: ({ value }) => ({ type: 'add', body: { delta: value } }),
-        ...readsOf('value', z.int()),
+        ...readRequests('value', z.int()),
       },
       checkers: [eventualCounter],
     }),

@@ -42,14 +42,13 @@ const LIST_SHARE = 0.08;
 
 type Offsets = Readonly<Record<string, number>>;
 
-/** The last offset that a poll returned, for each log of which it returned any. */
 function lastOffsets(polled: Json): Map<string, number> {
   const logs = Object.entries(polled as Record<string, [number, Json][]>);
   return new Map(logs.flatMap(([log, pairs]) => pairs.slice(-1).map(([offset]) => [log, offset])));
 }
 
-/** Here a poll names only its logs. `Consumers` fills in the offsets. */
-function drafts(pool: PoolOptions): Generator {
+/** Operations in which a poll names only its logs. `Consumers` fills in the offsets. */
+function draftOperations(pool: PoolOptions): Generator {
   return onKeyPool(pool, ({ index, random, read, write }) => {
     const draw = random.next();
     if (draw < SEND_SHARE) return { f: 'send', key: String(write().key), value: index };
@@ -59,16 +58,18 @@ function drafts(pool: PoolOptions): Generator {
 }
 
 interface Consumer {
-  /** Where the next poll begins. Default: 0. */
+  /** For each log, where the next poll begins. Default: 0. */
   readonly from: Partial<Offsets>;
   /** The offsets that the last poll reached. Absent once the consumer has tried to commit them. */
   readonly polled?: Offsets;
 }
 
-function after(consumer: Consumer, { type, f, value }: Operation): Consumer {
+function advanceConsumer(consumer: Consumer, { type, f, value }: Operation): Consumer {
   if (f === 'commit') return { from: consumer.from };
-  if (f === 'list-committed' && type === 'ok') return { ...consumer, from: value as Offsets };
-  const last = f === 'poll' && type === 'ok' ? [...lastOffsets(value)] : [];
+  if (type !== 'ok') return consumer;
+  if (f === 'list-committed') return { ...consumer, from: value as Offsets };
+  if (f !== 'poll') return consumer;
+  const last = [...lastOffsets(value)];
   if (last.length === 0) return consumer;
   const next = Object.fromEntries(last.map(([log, offset]) => [log, offset + 1]));
   return { from: { ...consumer.from, ...next }, polled: Object.fromEntries(last) };
@@ -87,7 +88,7 @@ class Consumers extends Wrapper {
     const step = this.rewrap(this.inner.next(context));
     if (!isOperation(step) || step.operation.f !== 'poll') return step;
     const { operation, next } = step;
-    const { from, polled } = this.#of(operation.thread);
+    const { from, polled } = this.#consumerOf(operation.thread);
     if (polled !== undefined) return { operation: { ...operation, f: 'commit', value: polled }, next };
     // Some programs list -1 for a log without a commit.
     const value = Object.fromEntries(
@@ -97,14 +98,15 @@ class Consumers extends Wrapper {
   }
 
   override update(_context: GeneratorContext, event: Operation, thread: Thread): Generator {
-    return new Consumers(this.inner, new Map(this.#consumers).set(thread, after(this.#of(thread), event)));
+    const consumer = advanceConsumer(this.#consumerOf(thread), event);
+    return new Consumers(this.inner, new Map(this.#consumers).set(thread, consumer));
   }
 
   protected around(inner: Generator): Generator {
     return new Consumers(inner, this.#consumers);
   }
 
-  #of(thread: Thread): Consumer {
+  #consumerOf(thread: Thread): Consumer {
     return this.#consumers.get(thread) ?? { from: {} };
   }
 }
@@ -118,8 +120,8 @@ function drain(log: string, from: number): Generator {
     },
     update(_context, { type, value }) {
       if (type !== 'ok') return polling;
-      const last = lastOffsets(value).get(log) ?? -1;
-      return last < from ? nothing : drain(log, last + 1);
+      const last = lastOffsets(value).get(log);
+      return last === undefined || last < from ? nothing : drain(log, last + 1);
     },
   };
   return polling;
@@ -132,8 +134,8 @@ function drain(log: string, from: number): Generator {
 function drainAll(logs: readonly Json[], concurrency: number): Generator {
   const threads = Array.from({ length: concurrency }, (_, thread): [number, Generator] => {
     const first = Math.floor((thread * logs.length) / concurrency);
-    const own = [...logs.slice(first), ...logs.slice(0, first)];
-    return [1, sequence(...own.map((log) => drain(log as string, 0)))];
+    const rotated = [...logs.slice(first), ...logs.slice(0, first)];
+    return [1, sequence(...rotated.map((log) => drain(log as string, 0)))];
   });
   return reserve(threads, nothing);
 }
@@ -166,7 +168,7 @@ export const kafka = adjustable(OPTIONS, ({ settleMs, ...pool }) =>
       commit: '{ value: { log: offset } } marks the messages up to these offsets as processed',
       'list-committed': '{ value: [log, …] } returns the committed offset of each log: { log: offset }',
     },
-    generator: () => new Consumers(drafts(pool), new Map()),
+    generator: () => new Consumers(draftOperations(pool), new Map()),
     finalLimitMs: settleMs + DRAIN_MS,
     finalGenerator: ({ keys, concurrency }) => phases(sleep(settleMs), drainAll(keys, concurrency)),
     requests: {

@@ -1,7 +1,7 @@
 /**
- * The keys of logs and transactions, chosen as Maelstrom chooses them. A fixed number of keys is in use, and each is
- * drawn half as often as the one before it, so that clients meet on a few. A key that has had its last write makes room
- * for a new one, so that logs and lists stay short.
+ * The keys of logs and transactions, picked as Maelstrom picks them. The pool has a fixed number of slots with one key
+ * each. Each slot is picked half as often as the one before it, so that clients contend on a few keys. A key that has
+ * had its last write is replaced by a new one, so that logs and lists stay short.
  */
 import { fromSteps } from '../../harness/generator/wrapper.ts';
 import { z } from 'zod';
@@ -18,9 +18,7 @@ export interface PoolOptions {
 
 interface Draws {
   readonly random: Random;
-  /** The number of the operation, from 0. */
   readonly index: number;
-  /** Draws a key to read. */
   readonly read: () => number;
   /** Draws a key to write. `nth` counts the writes of that key from 1. */
   readonly write: () => { readonly key: number; readonly nth: number };
@@ -29,34 +27,36 @@ interface Draws {
 interface Pool {
   readonly index: number;
   readonly nextKey: number;
-  /** The places of the pool that have had a write. Any other place holds the key of its own number. */
-  readonly places: ReadonlyMap<number, ReturnType<Draws['write']>>;
+  /** The slots that have had a write. Any other slot still holds its first key, which is its own number. */
+  readonly slots: ReadonlyMap<number, ReturnType<Draws['write']>>;
 }
 
-/** Endless operations, each of which `make` builds from keys of the pool. */
 export function onKeyPool(
   { keyCount, maxWritesPerKey }: PoolOptions,
   make: (draws: Draws) => Invocation,
 ): Generator {
-  function from(pool: Pool): Generator {
+  function continueFrom(pool: Pool): Generator {
     return fromSteps((context) => {
       const { random } = context;
-      const places = new Map(pool.places);
+      const slots = new Map(pool.slots);
       let { nextKey } = pool;
-      const draw = (): { place: number; key: number; nth: number } => {
-        const place = Math.floor(-Math.log2(1 - random.next())) % keyCount;
-        return { place, key: place, nth: 0, ...places.get(place) };
+      const draw = (): { slot: number; key: number; nth: number } => {
+        // This geometric distribution gives 0 with a probability of 1/2, 1 with 1/4, and so on.
+        const slot = Math.floor(-Math.log2(1 - random.next())) % keyCount;
+        return { slot, key: slot, nth: 0, ...slots.get(slot) };
       };
       const write: Draws['write'] = () => {
-        const { place, key, nth } = draw();
+        const { slot, key, nth } = draw();
         const written = nth < maxWritesPerKey ? { key, nth: nth + 1 } : { key: nextKey++, nth: 1 };
-        places.set(place, written);
+        slots.set(slot, written);
         return written;
       };
       const draws = { random, index: pool.index, read: () => draw().key, write };
       const step = fromFunction(() => make(draws)).next(context);
-      return isOperation(step) ? { ...step, next: from({ index: pool.index + 1, nextKey, places }) } : step;
+      return isOperation(step)
+        ? { ...step, next: continueFrom({ index: pool.index + 1, nextKey, slots }) }
+        : step;
     });
   }
-  return from({ index: 0, nextKey: keyCount, places: new Map() });
+  return continueFrom({ index: 0, nextKey: keyCount, slots: new Map() });
 }

@@ -1,7 +1,6 @@
 /**
  * Registers and transactions: splitbrain's own workloads, in Maelstrom's messages. Programs in typed languages rely on
- * keys and values that are whole numbers from 0 on. The operations that prove progress have other keys, and are left
- * out.
+ * keys and values that are non-negative integers. The operations that prove progress use other keys, and are left out.
  */
 import { z } from 'zod';
 import { isolationLevels } from '../../checkers/index.ts';
@@ -43,8 +42,8 @@ export const linKv = plain({
 
 type Step = readonly [f: string, key: number, value: number | null];
 
-/** An answer repeats the steps of its request, with the results of the reads filled in. */
-function completed(steps: readonly Step[], read: z.ZodType<Json>): z.ZodType<Json> {
+/** The schema of an answer, which repeats the steps of its request with the results of the reads filled in. */
+function answerSchema(steps: readonly Step[], read: z.ZodType<Json>): z.ZodType<Json> {
   const [first, ...rest] = steps.map(([f, key, value]) =>
     z.tuple([z.literal(f), z.literal(key), f === 'r' ? read : z.literal(value)]),
   );
@@ -74,7 +73,7 @@ const OPTIONS = z.strictObject({
 type Options = z.output<typeof OPTIONS>;
 
 /** Transactions as Maelstrom draws them, with its defaults. No final reads follow. */
-function pooled(
+function maelstromGenerators(
   f: string,
   { keyCount = 10, maxTxnLength = 4, maxWritesPerKey = 16 }: Omit<Options, 'consistency'>,
 ): Pick<Workload, 'generator' | 'finalGenerator'> {
@@ -90,38 +89,39 @@ function pooled(
 }
 
 /** Maelstrom checks only isolation levels, not durability: a totally available node need not replicate writes. */
-function isolationCheckers(stock: TransactionWorkload, levels: readonly Level[]): Checker[] {
+function isolationCheckers(base: TransactionWorkload, levels: readonly Level[]): Checker[] {
   return levels.flatMap((consistency) =>
-    stock
+    base
       .with({ consistency })
       .checkers.filter(({ name }) => name !== 'durability')
       .map((checker) => (levels.length === 1 ? checker : { ...checker, name: consistency })),
   );
 }
 
-function transactions(
-  stock: TransactionWorkload,
+function transactionWorkload(
+  base: TransactionWorkload,
   write: string,
   read: z.ZodType<Json>,
 ): Adjustable<z.input<typeof OPTIONS>> {
   return adjustable(OPTIONS, ({ consistency, ...keys }) => {
     const levels = [...new Set([consistency].flat())];
+    const usesKeyPool = Object.keys(keys).length > 0;
     return workloadOf({
-      ...withoutProgress(stock.with({})),
-      ...(Object.keys(keys).length > 0 && pooled(write, keys)),
-      name: `txn-${stock.name}`,
-      summary: `run ${stock.name} transactions; the isolation level must be ${levels.join(' and ')}`,
+      ...withoutProgress(base.with({})),
+      ...(usesKeyPool && maelstromGenerators(write, keys)),
+      name: `txn-${base.name}`,
+      summary: `run ${base.name} transactions; the isolation level must be ${levels.join(' and ')}`,
       requests: {
         txn: ({ value }) => ({
           type: 'txn',
           body: { txn: value },
-          result: ['txn', completed(value as readonly Step[], read)],
+          result: ['txn', answerSchema(value as readonly Step[], read)],
         }),
       },
-      checkers: isolationCheckers(stock, levels),
+      checkers: isolationCheckers(base, levels),
     });
   });
 }
 
-export const txnListAppend = transactions(listAppend, 'append', listOf(z.int()));
-export const txnRwRegister = transactions(rwRegister, 'w', z.int().nullable());
+export const txnListAppend = transactionWorkload(listAppend, 'append', listOf(z.int()));
+export const txnRwRegister = transactionWorkload(rwRegister, 'w', z.int().nullable());

@@ -1,7 +1,6 @@
 /** The neighbours that `broadcast` suggests to each node. Nodes may ignore them: the network connects all nodes. */
 import type { NodeId } from '../../harness/node/program.ts';
 
-/** Whether the nodes at two indexes are neighbours in a cluster of this size. */
 type Rule = (lower: number, higher: number, nodes: number) => boolean;
 
 const tree =
@@ -30,5 +29,5 @@ export const TOPOLOGIES = Object.keys(RULES) as Topology[];
 export function neighbours(topology: Topology, nodes: readonly NodeId[]): Record<NodeId, NodeId[]> {
   const joins = (a: number, b: number): boolean =>
     a !== b && RULES[topology](Math.min(a, b), Math.max(a, b), nodes.length);
-  return Object.fromEntries(nodes.map((node, own) => [node, nodes.filter((_, other) => joins(own, other))]));
+  return Object.fromEntries(nodes.map((node, a) => [node, nodes.filter((_, b) => joins(a, b))]));
 }

@@ -1,5 +1,5 @@
 /**
- * What Maelstrom's workloads share: a pace, options, and a client that turns operations into requests. The cluster
+ * What Maelstrom's workloads share: a rate, options, and a client that turns operations into requests. The cluster
  * (harness/external/maelstrom) wraps a request into a message, and tells definite errors from indefinite ones.
  *
  * An answer of the wrong shape leaves the operation's outcome unknown. The checker `answers` then fails the run.
@@ -54,7 +54,6 @@ export interface Request {
   readonly nullOn?: number;
 }
 
-/** The request for each function of a workload. */
 export type Requests = Readonly<
   Record<string, (operation: Required<Invocation>, nodes: readonly NodeId[]) => Request>
 >;
@@ -96,21 +95,21 @@ async function ask(
   if (reply.kind === 'refused' && nullOn !== undefined && reply.details['code'] === nullOn)
     return { type: 'ok', value: null, node };
   if (reply.kind !== 'answer') return completionOf(reply, node);
-  const fields: Record<string, z.ZodType<Json>> = {
-    type: z.literal(`${type}_ok`),
-    ...(result && { [result[0]]: result[1] }),
-  };
+  const fields: Record<string, z.ZodType<Json>> = { type: z.literal(`${type}_ok`) };
+  const [resultField, resultSchema] = result ?? [];
+  if (resultField !== undefined && resultSchema !== undefined) fields[resultField] = resultSchema;
   const answer = z.object(fields).safeParse(reply.body);
-  if (answer.success) return { type: 'ok', value: result ? answer.data[result[0]] : argument, node };
+  if (answer.success)
+    return { type: 'ok', value: resultField === undefined ? argument : answer.data[resultField], node };
   const shown = JSON.stringify(reply.body).slice(0, SHOWN_LENGTH_MAX);
-  return { type: 'info', error: `${MALFORMED}${flawOf(answer.error)}, in ${shown}`, node };
+  return { type: 'info', error: `${MALFORMED}${describeIssue(answer.error)}, in ${shown}`, node };
 }
 
-function flawOf({ issues: [{ path, message }] }: z.ZodError): string {
+function describeIssue({ issues: [{ path, message }] }: z.ZodError): string {
   return path.length === 0 ? message : `${path.join('.')}: ${message.replace(/^Invalid \w+: /, '')}`;
 }
 
-/** The history has the outcome as unknown, which would be drawn as a call that never got an answer. */
+/** Draws the call as `ok`. With its real outcome, `info`, it would look like a call that never got an answer. */
 function answerFigure({ invoke, completion = invoke }: Call): Figure {
   const label = `${operationWords(invoke.f, invoke.value, null)} → malformed response`;
   return labelledCalls('The request', [{ invoke, completion: { ...completion, type: 'ok' } }, label]);
@@ -121,11 +120,11 @@ const answers: Checker = {
   prefixClosed: true,
   check(history) {
     const calls = pairCalls(history);
-    const wrong = calls.flatMap((call) => {
+    const malformedCalls = calls.flatMap((call) => {
       const error = call.completion?.error;
       return typeof error === 'string' && error.startsWith(MALFORMED) ? [{ call, value: error }] : [];
     });
-    const malformed = finding('malformed', wrong, ({ call, value }) => ({
+    const malformed = finding('malformed', malformedCalls, ({ call, value }) => ({
       title: `Malformed response to ${call.invoke.f}`,
       explanation:
         `Operation ${call.invoke.index} got a ${value}. ` +
@@ -134,17 +133,12 @@ const answers: Checker = {
       ...blame('malformed answer', call, `got a ${value}`),
       figures: [answerFigure(call)],
     }));
-    const judged = wrong.length + calls.filter(({ completion }) => completion?.type === 'ok').length;
-    return verdictOn(
-      `Responses to ${plural(calls.length, 'operation')}`,
-      [malformed],
-      {},
-      { judged, what: 'answers' },
-    );
+    const judged = malformedCalls.length + calls.filter(({ completion }) => completion?.type === 'ok').length;
+    const subject = `Responses to ${plural(calls.length, 'operation')}`;
+    return verdictOn(subject, [malformed], {}, { judged, what: 'answers' });
   },
 };
 
-/** The options that every workload has. */
 const COMMON = z.object({
   /** The share of operations that must succeed, from 0 to 1, or `'total'` for all. By default, it is not checked. */
   availability: z
@@ -164,37 +158,39 @@ export function adjustable<Options, Given>(
   shape: z.ZodType<Options, Given>,
   make: (options: Options) => WithClient,
 ): Adjustable<Given> {
-  const usual = make(shape.parse({}));
-  const parsed = <T>(part: z.ZodType<T>, given: unknown): T => {
+  const withDefaults = make(shape.parse({}));
+  const parseOptions = <T>(part: z.ZodType<T>, given: unknown): T => {
     const options = part.safeParse(given);
     if (options.success) return options.data;
-    throw new UsageError(`options of the workload ${usual.name}: ${flawOf(options.error)}`);
+    throw new UsageError(`options of the workload ${withDefaults.name}: ${describeIssue(options.error)}`);
   };
   return {
-    ...usual,
+    ...withDefaults,
     with(given) {
-      const common = parsed(COMMON, given);
-      const own = Object.entries(given).filter(([name]) => !Object.hasOwn(COMMON.shape, name));
-      return withCommon(make(parsed(shape, Object.fromEntries(own))), common);
+      const common = parseOptions(COMMON, given);
+      const specific = Object.entries(given).filter(([name]) => !Object.hasOwn(COMMON.shape, name));
+      return withCommon(make(parseOptions(shape, Object.fromEntries(specific))), common);
     },
   };
 }
 
-/** Clients that leave a node after a time-out would hide how long it is unavailable, so `availability` keeps them. */
+/** `availability` makes clients sticky, because clients that leave a node would hide how long it is unavailable. */
 function withCommon(
   { checkers, client, ...rest }: WithClient,
-  { availability: least, stickyClients = least !== undefined }: z.output<typeof COMMON>,
+  { availability: requiredShare, stickyClients = requiredShare !== undefined }: z.output<typeof COMMON>,
 ): Workload {
   const sticky: typeof client = (context) =>
     client({ ...context, node: context.nodes[context.process % context.nodes.length] });
   return {
     ...rest,
     client: stickyClients ? sticky : client,
-    checkers: least === undefined ? checkers : [...checkers, availability(least === 'total' ? 1 : least)],
+    checkers:
+      requiredShare === undefined
+        ? checkers
+        : [...checkers, availability(requiredShare === 'total' ? 1 : requiredShare)],
   };
 }
 
-/** For a workload without options of its own. */
 export function plain(parts: Parameters<typeof workloadOf>[0]): Adjustable<unknown> {
   return adjustable(z.strictObject({}), () => workloadOf(parts));
 }

@@ -1,6 +1,5 @@
 /**
- * The acceptor: what it promises and what it accepts (PMS 2.2). Its answers wait until what they say is on
- * disk.
+ * The acceptor: what it promises and what it accepts (PMS 2.2). Its answers wait until what they say is on disk.
  *
  * An acceptor can leave any message unanswered, and this one ignores other candidates while it hears from a
  * leader. So a node that returns from a partition does not depose a working leader. With `readLeases`, this
@@ -15,9 +14,7 @@ import type { Accept, Prepare, Report } from './messages.ts';
 import { Replica } from './replica.ts';
 
 export abstract class Acceptor extends Replica {
-  /** When the leader was last heard from, on the monotonic clock. */
   private heardFromLeader = -Infinity;
-  /** The leader that was heard then. */
   private heardLeader: NodeId | null = null;
   private readonly startedAt = this.context.clock.monotonic();
 
@@ -33,19 +30,18 @@ export abstract class Acceptor extends Replica {
       this.reply(from, { type: 'nack', ballot, promised: this.promised });
       return;
     }
-    if (this.isBound(from)) return;
-    if (ballot > this.promised) {
+    if (this.mustIgnore(from)) return;
+    const isNewBallot = ballot > this.promised;
+    if (isNewBallot) {
       this.follow(null);
       this.promise(ballot);
-      this.postponeElection();
-    } else if (after !== undefined) this.postponeElection();
+    }
+    // A candidate that asks for a further piece of the promise is still alive.
+    if (isNewBallot || after !== undefined) this.postponeElection();
     always(ballot === this.promised, 'an acceptor reports only to the ballot that it has promised');
     const [accepted, piece] = nextPiece(this.acceptedFromSlot(slot), ([at]) => at, after);
-    for (
-      let at = Math.max(slot, (after ?? 0) + 1, this.log.base + 1);
-      at <= (piece.until ?? this.log.last);
-      at++
-    ) {
+    const firstCovered = Math.max(slot, (after ?? 0) + 1, this.log.base + 1);
+    for (let at = firstCovered; at <= (piece.until ?? this.log.last); at++) {
       const reported = accepted.find(([other]) => other === at);
       always(reported?.[1] === this.log.at(at)?.ballot, 'a promise reports every accepted command', {
         slot: at,
@@ -59,13 +55,13 @@ export abstract class Acceptor extends Replica {
   }
 
   /** True if this acceptor must ignore the candidate, because this node leads or still hears from another leader. */
-  private isBound(candidate: NodeId): boolean {
+  private mustIgnore(candidate: NodeId): boolean {
     if (this.role === 'leader') return true;
     const now = this.context.clock.monotonic();
     const [shortest] = this.options.electionTimeoutMs;
     // Before a restart, this acceptor may have confirmed a lease that still holds. So it ignores all candidates.
     if (this.options.readLeases && now - this.startedAt < shortest) return true;
-    // A late prepare message from before the leader's restart ends the following, but not the leader's lease.
+    // A late prepare from before the leader's restart clears `this.leader`, but the leader's lease still holds.
     const leader = this.options.readLeases ? this.heardLeader : this.leader;
     return leader !== null && leader !== candidate && now - this.heardFromLeader < shortest;
   }
@@ -105,10 +101,10 @@ export abstract class Acceptor extends Replica {
 
   /** A ballot has one command for a slot, and later ballots repeat a chosen one (PMS 2.2, P2b). */
   private assertCompatible(slot: number, ballot: Ballot, command: Accept['commands'][number]): void {
-    const own = this.log.at(slot);
-    if (own === undefined || own.ballot > ballot) return;
-    const isSame = equal(own.command, command);
-    always(isSame || own.ballot < ballot, 'a ballot has one command for a slot', { slot, ballot });
+    const stored = this.log.at(slot);
+    if (stored === undefined || stored.ballot > ballot) return;
+    const isSame = equal(stored.command, command);
+    always(isSame || stored.ballot < ballot, 'a ballot has one command for a slot', { slot, ballot });
     always(isSame || slot > this.applied, 'later ballots propose the chosen command', { slot, ballot });
     sometimes(!isSame, 'a later ballot replaces an accepted command');
   }

@@ -14,16 +14,14 @@ import { ElectionTimer } from '../lib/replicated-log/election-timer.ts';
 import { PartialPromises } from '../lib/replicated-log/promises.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';
 import { Learner } from './learner.ts';
-import type { Nack, Promise as PromiseMessage, Report } from './messages.ts';
+import type { Nack, PromiseReply, Report } from './messages.ts';
 
 /** The accepted commands that each acceptor reported, in the order of arrival; this node's own come last. */
 export type Reports = ReadonlyMap<NodeId, readonly Report[]>;
 
 export abstract class Candidate extends Learner {
-  /** The ballot in which this node is a candidate or leader. */
   protected ballot: Ballot = NO_BALLOT;
-  /** The highest ballot that this node has heard of. */
-  private latest: Ballot = NO_BALLOT;
+  private highestSeen: Ballot = NO_BALLOT;
   private reports = new Map<NodeId, readonly Report[]>();
   private partial = new PartialPromises<Report>();
   private readonly timer = new ElectionTimer(this.context, this.options.electionTimeoutMs);
@@ -39,7 +37,7 @@ export abstract class Candidate extends Learner {
 
   protected startElectionTimer(): void {
     this.timer.start(() => {
-      if (this.role !== 'leader') this.stand();
+      if (this.role !== 'leader') this.campaign();
     });
   }
 
@@ -48,13 +46,13 @@ export abstract class Candidate extends Learner {
   }
 
   /** Phase 1a: asks for promises in a ballot higher than any that this node knows. */
-  protected stand(): void {
+  protected campaign(): void {
     this.follow(null);
     this.role = 'candidate';
-    this.ballot = this.ballots.next(Math.max(this.promised, this.latest), this.context.id);
+    this.ballot = this.ballots.next(Math.max(this.promised, this.highestSeen), this.context.id);
     always(this.ballot > this.promised, 'a new ballot is above every promise');
     always(this.ballots.proposerOf(this.ballot) === this.context.id, 'a node stands only in its own ballots');
-    this.latest = this.ballot;
+    this.highestSeen = this.ballot;
     this.reports = new Map();
     this.partial = new PartialPromises();
     this.timer.reset();
@@ -63,16 +61,16 @@ export abstract class Candidate extends Learner {
     this.promiseMyselfIfDue();
   }
 
-  protected onPromise(from: NodeId, { ballot, from: slot, base, accepted, ...piece }: PromiseMessage): void {
+  protected onPromise(from: NodeId, { ballot, from: slot, base, accepted, ...piece }: PromiseReply): void {
     if (this.role !== 'candidate' || ballot !== this.ballot) return;
-    // After a crash this node can stand in the same ballot, but know fewer slots. A late promise would omit them.
+    // After a crash this node can reuse a ballot while knowing fewer slots. A late promise would omit those slots.
     if (slot > this.applied + 1) return;
     if (base > this.applied) {
       sometimes(true, 'a candidate lacks compacted slots');
       // This acceptor has compacted slots that the candidate lacks. The candidate must learn them before it
       // can lead.
       this.follow(null);
-      this.askFor(from);
+      this.requestChosen(from);
       return;
     }
     const reports = this.partial.add(from, piece, accepted);
@@ -92,8 +90,8 @@ export abstract class Candidate extends Learner {
   private promiseMyselfIfDue(): void {
     const { ballot } = this;
     const { id } = this.context;
-    if (this.promised >= ballot || !this.configuration.hasQuorum(new Set([id, ...this.reports.keys()])))
-      return;
+    const completesMajority = this.configuration.hasQuorum(new Set([id, ...this.reports.keys()]));
+    if (this.promised >= ballot || !completesMajority) return;
     this.promise(ballot);
     this.storage.whenDurable(() => {
       if (this.role !== 'candidate' || this.promised !== ballot || this.ballot !== ballot) return;
@@ -116,20 +114,18 @@ export abstract class Candidate extends Learner {
 
   private assertAdopted(open: ReadonlyMap<number, Command | null>): void {
     const reports = [...this.reports.values(), this.acceptedFromSlot(this.applied + 1)].flat();
-    const highest = new Map(reports.sort((a, b) => a[1] - b[1]).map(([slot, , command]) => [slot, command]));
+    // The map keeps the last report of each slot, which has the highest ballot.
+    reports.sort(([, ballotA], [, ballotB]) => ballotA - ballotB);
+    const highest = new Map(reports.map(([slot, , command]) => [slot, command]));
     for (const [slot, command] of highest) {
       const isAdopted = slot <= this.applied || (open.has(slot) && equal(open.get(slot) ?? null, command));
       always(isAdopted, 'a new leader proposes the command of the highest reported ballot', { slot });
     }
     const slots = [...open.keys()];
-    always(
-      slots.every((slot, offset) => slot === this.applied + 1 + offset),
-      'a new leader leaves no gap',
-    );
-    sometimes(
-      slots.some((slot) => !highest.has(slot)),
-      'a new leader fills a gap',
-    );
+    const isContiguous = slots.every((slot, offset) => slot === this.applied + 1 + offset);
+    const fillsGap = slots.some((slot) => !highest.has(slot));
+    always(isContiguous, 'a new leader leaves no gap');
+    sometimes(fillsGap, 'a new leader fills a gap');
   }
 
   /**
@@ -141,20 +137,19 @@ export abstract class Candidate extends Learner {
     const last = Math.max(this.applied, ...bySlot.keys());
     const open = new Map<number, Command | null>();
     for (let slot = this.applied + 1; slot <= last; slot++) {
-      open.set(slot, this.valueFor(bySlot.get(slot) ?? []));
+      open.set(slot, this.highestCommand(bySlot.get(slot) ?? []));
     }
     return open;
   }
 
-  /** The command to propose in a slot, given the reports about that slot. */
-  private valueFor(reports: readonly Report[]): Command | null {
+  private highestCommand(reports: readonly Report[]): Command | null {
     if (reports.length === 0) return null;
     const [, , command] = reports.reduce((highest, report) => (report[1] > highest[1] ? report : highest));
     return command;
   }
 
   protected onNack(from: NodeId, { ballot, promised }: Nack): void {
-    this.latest = Math.max(this.latest, promised);
+    this.highestSeen = Math.max(this.highestSeen, promised);
     if (this.role === 'leader' && ballot === this.ballot && promised > ballot) this.deposedBy(from);
   }
 }

@@ -2,9 +2,8 @@
  * The distinguished proposer: phase 2, in pipelined batches (PMS 3; the window is from PMMC 2). Commands that
  * arrive together are proposed together. A few batches can be unanswered at a time; later commands wait.
  *
- * Each message tells the acceptors up to which slot everything is chosen. It also carries the number of a
- * round. When a majority has answered a round in the leader's ballot, no later ballot had a majority when
- * that round began.
+ * Each message tells the acceptors up to which slot everything is chosen. It also carries the number of a round. When a
+ * majority has answered a round in the leader's ballot, no later ballot had a majority when that round began.
  */
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -12,24 +11,22 @@ import { reachedByQuorum } from '../lib/replicated-log/configuration.ts';
 import { REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
 import { batchesOf, batchOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
 import { bytesOf } from '../lib/sizes.ts';
-import { gatherer, mayFollow } from '../lib/replicated-log/pipeline.ts';
+import { coalesceCalls, createBatchTimer, mayFollow } from '../lib/replicated-log/pipeline.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';
 import { Candidate } from './candidate.ts';
 import type { AcceptReply } from './messages.ts';
 
 /**
- * A leader steps down when no majority has answered for this many of the longest election timeouts. Safety
- * does not depend on it. It only affects how soon clients are refused and acceptors are free to follow
- * another node.
+ * A leader steps down when no majority has answered for this many of the longest election timeouts. That only decides
+ * how soon its clients are rejected and its acceptors may follow another node.
  */
-const QUORUM_SILENCE = 3;
-/** A leader takes the rare paths that end its ballot only after this time, so that the cluster still makes progress. */
+const STEP_DOWN_TIMEOUTS = 3;
+/** `rarely` ends a leader's ballot only after this time, so that the cluster still makes progress. */
 const SETTLED_MS = 1000;
 
 export interface Client extends Waiting {
-  /** When the command reached this node, on the monotonic clock. */
-  readonly cameAt: number;
+  readonly arrivedAt: number;
 }
 
 /** Commands proposed together, in successive slots. */
@@ -39,16 +36,12 @@ interface Batch {
   /** Message delays between the clients' requests and this proposal. */
   readonly delays: number;
   /** The highest count of message delays among the acceptances received so far. */
-  acceptedAfter: number;
-  /** Acceptors that have the batch on disk. */
+  acceptanceDelays: number;
   readonly acceptedBy: Set<NodeId>;
-  /** When the batch was last sent, on the monotonic clock. */
   sentAt: number;
 }
 
-/** What the leader knows about an acceptor. */
 interface Peer {
-  /** The latest round that the acceptor answered in this ballot. */
   round: number;
   heardAt: number;
 }
@@ -56,20 +49,19 @@ interface Peer {
 const HEARTBEAT = { commands: [], delays: 0 };
 
 export abstract class Leader extends Candidate {
-  /** Commands of clients that have no slot yet. */
   protected waiting: { readonly command: Command; readonly client: Client }[] = [];
   /** Proposed batches not yet known to be chosen, by first slot and in the order of slots. */
   private batches = new Map<number, Batch>();
   private peers: ReadonlyMap<NodeId, Peer> = new Map();
-  /** Acceptors that have promised a higher ballot than this leader's. */
-  private lost = new Set<NodeId>();
+  private lostAcceptors = new Set<NodeId>();
   private nextSlot = 1;
-  private proposalPlanned = false;
-  /** Waits for more commands before it proposes an incomplete batch. */
-  private readonly gather = gatherer(this.context.timers, this.options.gatherMs, () => this.planProposal());
-  /** When the last batch was proposed, on the monotonic clock. */
+  private readonly planProposal = coalesceCalls(() => {
+    while (this.role === 'leader' && this.mayPropose(this.context.clock.monotonic())) this.proposeWaiting();
+    // If only the time holds a batch back, a timer proposes it later.
+    if (this.role === 'leader' && this.mayPropose(Infinity)) this.gather();
+  });
+  private readonly gather = createBatchTimer(this.context.timers, this.options.gatherMs, this.planProposal);
   private proposedAt = 0;
-  /** When this node began to lead, on the monotonic clock. */
   private ledSince = 0;
   /** The last slot that may have been chosen before this node led. */
   protected inherited = 0;
@@ -79,7 +71,6 @@ export abstract class Leader extends Candidate {
    */
   protected round = 0;
 
-  /** Called when a client's command gets its slot. */
   protected abstract proposed(slot: number, client: Client): void;
 
   /**
@@ -98,7 +89,7 @@ export abstract class Leader extends Candidate {
     const now = this.context.clock.monotonic();
     this.peers = new Map(this.context.peers.map((peer) => [peer, { round: 0, heardAt: now }]));
     this.ledSince = now;
-    this.lost = new Set();
+    this.lostAcceptors = new Set();
     this.batches = new Map();
     this.nextSlot = this.applied + 1;
     for (const commands of batchesOf([...open.values()], this.options.maxBatch)) this.propose(commands, 0);
@@ -113,21 +104,9 @@ export abstract class Leader extends Candidate {
     this.waiting = [];
   }
 
-  /** Proposes a client's command as soon as the pipeline allows. */
   protected submit(command: Command, client: Client): void {
     this.waiting.push({ command, client });
     this.planProposal();
-  }
-
-  /** Proposes at the end of this iteration of the event loop, so that all commands that arrive in it share a batch. */
-  private planProposal(): void {
-    if (this.proposalPlanned) return;
-    this.proposalPlanned = true;
-    queueMicrotask(() => {
-      this.proposalPlanned = false;
-      while (this.role === 'leader' && this.mayPropose(this.context.clock.monotonic())) this.proposeWaiting();
-      if (this.role === 'leader' && this.mayPropose(Infinity)) this.gather();
-    });
   }
 
   private mayPropose(now: number): boolean {
@@ -152,29 +131,23 @@ export abstract class Leader extends Candidate {
    */
   private propose(commands: readonly (Command | null)[], delays: number): void {
     const { ballot, nextSlot: from } = this;
-    always(
-      this.role === 'leader' && ballot === this.promised,
-      'only the leader of the promised ballot proposes',
-    );
-    always(
-      from > this.applied && this.log.at(from)?.ballot !== ballot,
-      'a leader proposes once in each open slot',
-    );
-    sometimes(
-      this.batches.size > 0 && commands.length > 1,
-      'a batch of several commands follows an open one',
-    );
+    const leadsPromisedBallot = this.role === 'leader' && ballot === this.promised;
+    const isSlotUnused = from > this.applied && this.log.at(from)?.ballot !== ballot;
+    always(leadsPromisedBallot, 'only the leader of the promised ballot proposes');
+    always(isSlotUnused, 'a leader proposes once in each open slot');
+    const isPipelined = this.batches.size > 0 && commands.length > 1;
+    sometimes(isPipelined, 'a batch of several commands follows an open one');
     this.nextSlot += commands.length;
     this.proposedAt = this.context.clock.monotonic();
     const acceptedBy = new Set<NodeId>();
     const bytes = commands.reduce((sum, command) => sum + bytesOf(command), 0);
-    // A new leader may take over more than a link can hold. `sendAgain` sends the rest in its turn.
+    // A new leader may inherit more than a link can hold. `resendBatches` sends the rest later.
     const hasRoom = this.inflightBytes < INFLIGHT_BYTES_MAX;
     const batch: Batch = {
       commands,
       bytes,
       delays,
-      acceptedAfter: delays,
+      acceptanceDelays: delays,
       acceptedBy,
       sentAt: this.proposedAt,
     };
@@ -184,7 +157,8 @@ export abstract class Leader extends Candidate {
     this.context.failPoint('leader-proposed');
     this.storage.whenDurable(() => {
       this.context.failPoint('leader-synced');
-      if (this.role === 'leader' && this.ballot === ballot) this.accepted(this.context.id, from, delays);
+      if (this.role === 'leader' && this.ballot === ballot)
+        this.recordAcceptance(this.context.id, from, delays);
     });
     if (hasRoom) this.sendBatch(from, batch);
   }
@@ -208,13 +182,11 @@ export abstract class Leader extends Candidate {
     const peer = this.peers.get(from);
     if (this.role !== 'leader' || ballot !== this.ballot || peer === undefined) return;
     always(ballot === this.promised && round <= this.round, 'an answer belongs to a round of this ballot');
-    always(
-      count === 0 || (this.batches.get(slot)?.commands.length ?? count) === count,
-      'an answer covers a whole batch',
-    );
+    const batchSize = this.batches.get(slot)?.commands.length ?? count;
+    always(count === 0 || count === batchSize, 'an answer covers a whole batch');
     peer.round = Math.max(peer.round, round);
     peer.heardAt = this.context.clock.monotonic();
-    if (count > 0) this.accepted(from, slot, delays);
+    if (count > 0) this.recordAcceptance(from, slot, delays);
     else this.leaderAdvanced();
   }
 
@@ -222,20 +194,20 @@ export abstract class Leader extends Candidate {
    * Records that an acceptor has the batch that begins at `from`. A batch is chosen when a majority has accepted it
    * (PMS 2.2), and is applied after all earlier slots.
    */
-  private accepted(by: NodeId, from: number, delays: number): void {
+  private recordAcceptance(by: NodeId, from: number, delays: number): void {
     const batch = this.batches.get(from);
     if (batch !== undefined) {
       if (by === this.context.id) this.assertStored(this.ballot, from, batch.commands.length);
       batch.acceptedBy.add(by);
-      batch.acceptedAfter = Math.max(batch.acceptedAfter, delays);
+      batch.acceptanceDelays = Math.max(batch.acceptanceDelays, delays);
     }
-    for (const [first, { commands, acceptedBy, acceptedAfter }] of this.batches) {
+    for (const [first, { commands, acceptedBy, acceptanceDelays }] of this.batches) {
       if (!this.configuration.hasQuorum(acceptedBy) || !this.mayApply(first)) continue;
       always(this.isMajority(acceptedBy.size), 'a chosen batch is accepted by a majority');
       always(first === this.applied + 1, 'batches are applied in the order of their slots');
       this.batches.delete(first);
       for (const command of commands) {
-        this.slotChosen(this.applied + 1, acceptedAfter);
+        this.slotChosen(this.applied + 1, acceptanceDelays);
         this.apply(command);
       }
       this.context.failPoint('leader-chose');
@@ -256,7 +228,6 @@ export abstract class Leader extends Candidate {
     this.leaderAdvanced();
   }
 
-  /** The last round that a majority answered. */
   protected confirmedRound(): number {
     const { id } = this.context;
     return reachedByQuorum(this.configuration, (voter) =>
@@ -285,24 +256,23 @@ export abstract class Leader extends Candidate {
       this.follow(null);
       return;
     }
-    if (this.lost.size > 0 || (isSettled && rarely('begin a new ballot'))) {
+    if (this.lostAcceptors.size > 0 || (isSettled && rarely('begin a new ballot'))) {
       // Some acceptors promised a candidate that did not win. They accept from this node again in a higher ballot.
-      this.stand();
+      this.campaign();
       return;
     }
-    this.sendAgain(now);
+    this.resendBatches(now);
     this.beginRound();
   }
 
-  /** True if a majority answered recently. */
   protected hearsQuorum(now: number): boolean {
-    const since = now - QUORUM_SILENCE * this.options.electionTimeoutMs[1];
+    const since = now - STEP_DOWN_TIMEOUTS * this.options.electionTimeoutMs[1];
     const heard = [...this.peers].filter(([, { heardAt }]) => heardAt >= since).map(([peer]) => peer);
     return this.configuration.hasQuorum(new Set([this.context.id, ...heard]));
   }
 
   /** Repeats the first batches, as many as may be in flight. */
-  private sendAgain(now: number): void {
+  private resendBatches(now: number): void {
     let bytes = 0;
     for (const [from, batch] of this.batches) {
       if (bytes >= INFLIGHT_BYTES_MAX) return;
@@ -316,8 +286,8 @@ export abstract class Leader extends Candidate {
   /** Continues without the acceptors that promised a higher ballot. Steps down if the rest are not a majority. */
   protected override deposedBy(acceptor: NodeId): void {
     sometimes(this.batches.size > 0, 'a leader is outbid while it has open batches');
-    this.lost.add(acceptor);
-    const others = this.configuration.voters.filter((voter) => !this.lost.has(voter));
+    this.lostAcceptors.add(acceptor);
+    const others = this.configuration.voters.filter((voter) => !this.lostAcceptors.has(voter));
     if (!this.configuration.hasQuorum(new Set(others))) this.follow(null);
   }
 }

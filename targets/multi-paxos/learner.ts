@@ -31,25 +31,22 @@ export abstract class Learner extends Acceptor {
     }
     always(this.applied <= Math.max(before, chosen), 'a follower applies only what its leader calls chosen');
     // Missing commands may still be on their way, so the node asks for them only after a heartbeat.
-    if (this.applied < chosen && commands.length === 0) this.askFor(leader);
+    if (this.applied < chosen && commands.length === 0) this.requestChosen(leader);
   }
 
   /** Requests the chosen slots, or the next chunk of the snapshot. Repeated with each heartbeat. */
-  protected askFor(peer: NodeId): void {
+  protected requestChosen(peer: NodeId): void {
     this.send(peer, { type: 'learn', from: this.applied + 1, ...this.incoming.partOf(peer) });
   }
 
-  /** Answers with the slots that the peer lacks, as far as this node knows them. */
   protected onLearn(from: NodeId, { from: slot, ...part }: Learn): void {
     if (slot > this.applied) return;
     const { snapshot } = this.storage;
     if (slot > this.log.base || snapshot === null) {
       const last = Math.min(this.applied, slot + this.options.maxBatch - 1);
       const { entries } = batchOf(this.log.run(slot, last));
-      always(
-        entries.length > 0 && slot + entries.length - 1 <= this.applied,
-        'a peer is told only chosen commands',
-      );
+      const areChosen = entries.length > 0 && slot + entries.length - 1 <= this.applied;
+      always(areChosen, 'a peer is told only chosen commands');
       if (this.repeats.allows(`chosen ${slot} for ${from}`, entries))
         this.send(from, { type: 'chosen', from: slot, entries, chosen: this.applied });
       return;
@@ -66,17 +63,17 @@ export abstract class Learner extends Acceptor {
     this.storage.saveEntries(this.applied + 1, missing);
     for (const { command } of missing) this.apply(command);
     always(this.applied === slot + entries.length - 1, 'fetched commands keep their slots');
-    if (this.applied < chosen) this.askFor(from);
+    if (this.applied < chosen) this.requestChosen(from);
   }
 
   protected onSnapshotChunk(from: NodeId, chunk: SnapshotChunk): void {
     if (this.role === 'leader' || chunk.index <= this.applied) return;
-    const whole = this.incoming.add(from, chunk);
+    const snapshot = this.incoming.add(from, chunk);
     // Asking again after a duplicate would request every later chunk twice.
-    if (whole === 'misplaced') return;
-    sometimes(whole !== 'unfinished' && chunk.offset > 0, 'a snapshot arrives in several chunks');
-    if (whole === 'unfinished') this.askFor(from);
-    else this.install(whole);
+    if (snapshot === 'misplaced') return;
+    sometimes(snapshot !== 'unfinished' && chunk.offset > 0, 'a snapshot arrives in several chunks');
+    if (snapshot === 'unfinished') this.requestChosen(from);
+    else this.install(snapshot);
   }
 
   private install(snapshot: Snapshot): void {

@@ -5,7 +5,7 @@
  */
 
 /** The lease lasts this share of the time for which acceptors ignore candidates. So clock rates may differ by 10%. */
-const MARGIN = 0.9;
+const LEASE_SHARE = 0.9;
 
 export class ReadLease {
   readonly #lengthMs: number;
@@ -15,10 +15,9 @@ export class ReadLease {
 
   /** @param silenceMs how long acceptors ignore other candidates */
   constructor(silenceMs: number) {
-    this.#lengthMs = silenceMs * MARGIN;
+    this.#lengthMs = silenceMs * LEASE_SHARE;
   }
 
-  /** True if no other node can lead at this time. */
   holds(now: number): boolean {
     return now < this.#until;
   }

@@ -17,7 +17,6 @@ export class SlotLog {
   #base = 0;
   #last = 0;
 
-  /** The last compacted slot; 0 if there is none. */
   get base(): number {
     return this.#base;
   }
@@ -43,7 +42,6 @@ export class SlotLog {
     return run;
   }
 
-  /** All slots with an accepted command from this one on, in order. */
   *from(slot: number): Iterable<readonly [slot: number, accepted: Accepted]> {
     for (let at = Math.max(slot, this.#base + 1); at <= this.#last; at++) {
       const accepted = this.#slots.get(at);
@@ -59,7 +57,6 @@ export class SlotLog {
     this.#last = Math.max(this.#last, from + entries.length - 1);
   }
 
-  /** Drops the slots up to and including this one. */
   compact(slot: number): void {
     for (let at = this.#base + 1; at <= slot; at++) this.#slots.delete(at);
     this.#base = Math.max(this.#base, slot);

@@ -10,7 +10,6 @@ import { CHUNK_FIELDS, PART_FIELDS } from '../lib/replicated-log/snapshots.ts';
 import { isCommand, type Command } from '../lib/replicated-log/state-machine.ts';
 import type { Accepted } from './log.ts';
 
-/** The command that an acceptor accepted in one slot. */
 export type Report = readonly [slot: number, ballot: Ballot, command: Command | null];
 
 const isValue = nullable(isCommand);
@@ -34,10 +33,9 @@ const MESSAGES = {
    */
   promise: { ballot: natural, from: natural, base: natural, accepted: list(isReport), ...PIECE_FIELDS },
   /**
-   * Phase 2a for the slots from `from` on; a heartbeat if there are no commands. All slots up to `chosen` are
-   * chosen: if the acceptor accepted a command there in this ballot, that command is the chosen one. `delays`
-   * is a measurement, not part of the algorithm: the message delays between the clients' requests and the
-   * receipt of this message.
+   * Phase 2a for the slots from `from` on; a heartbeat if there are no commands. All slots up to `chosen` are chosen:
+   * if the acceptor accepted a command there in this ballot, that command is the chosen one. `delays` is a measurement,
+   * not part of the algorithm: the message delays between the clients' requests and the receipt of this message.
    */
   accept: {
     ballot: natural,
@@ -56,7 +54,6 @@ const MESSAGES = {
   nack: { ballot: natural, promised: natural },
   /** Requests the chosen commands from this slot on, and says which part of a snapshot the sender already has. */
   learn: { from: natural, ...PART_FIELDS },
-  /** Chosen commands from this slot on. */
   chosen: {
     from: natural,
     entries: areEntries,
@@ -70,7 +67,7 @@ export const isMessage = messageCheck(MESSAGES);
 
 export type Message = InferMessage<typeof MESSAGES>;
 export type Prepare = InferMessage<typeof MESSAGES, 'prepare'>;
-export type Promise = InferMessage<typeof MESSAGES, 'promise'>;
+export type PromiseReply = InferMessage<typeof MESSAGES, 'promise'>;
 export type Accept = InferMessage<typeof MESSAGES, 'accept'>;
 export type AcceptReply = InferMessage<typeof MESSAGES, 'accept-reply'>;
 export type Nack = InferMessage<typeof MESSAGES, 'nack'>;

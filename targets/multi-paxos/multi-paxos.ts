@@ -1,6 +1,4 @@
-/**
- * The complete Multi-Paxos node: requests from clients, and the dispatch of incoming messages.
- */
+/** The complete Multi-Paxos node: requests from clients, and the dispatch of incoming messages. */
 import type { Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
@@ -15,9 +13,7 @@ import { Leader, type Client } from './leader.ts';
 import { ReadLease } from './lease.ts';
 import { isMessage, type Message } from './messages.ts';
 
-/** A Multi-Paxos node. Broken variants extend it. */
 export class PaxosNode extends Leader {
-  /** Clients that wait for a proposed command to be applied, by slot. */
   private readonly proposals = new Map<number, Client>();
   private readonly backlog = new Backlog();
   private readonly decisions = new DecisionLog(this.context);
@@ -29,14 +25,11 @@ export class PaxosNode extends Leader {
     const { tornBytes } = storage;
     this.context.log.info('recovered', { promised, lastIndex: log.last, snapshotIndex: applied, tornBytes });
     this.context.network.receive((from, message) => this.receive(from, message));
-    this.context.clients.serve(
-      withinLimits(
-        storeHandlers({
-          propose: (command) => this.command(command),
-          read: (query) => this.read(query),
-        }),
-      ),
-    );
+    const handlers = storeHandlers({
+      propose: (command) => this.proposeCommand(command),
+      read: (query) => this.read(query),
+    });
+    this.context.clients.serve(withinLimits(handlers));
     this.startElectionTimer();
   }
 
@@ -80,14 +73,13 @@ export class PaxosNode extends Leader {
     }
   }
 
-  /** Proposes a command. Resolves when it is chosen and applied. */
-  private command(command: Command): Promise<Outcome> {
+  private proposeCommand(command: Command): Promise<Outcome> {
     this.requireLeadership();
     requireRoom(this.proposals.size + this.waiting.length, this.options);
-    const cameAt = this.context.clock.monotonic();
+    const arrivedAt = this.context.clock.monotonic();
     return this.backlog.admit(
       command,
-      () => new Promise((resolve, reject) => this.submit(command, { resolve, reject, cameAt })),
+      () => new Promise((resolve, reject) => this.submit(command, { resolve, reject, arrivedAt })),
     );
   }
 
@@ -157,7 +149,7 @@ export class PaxosNode extends Leader {
   protected override slotChosen(slot: number, delays: number): void {
     const client = this.proposals.get(slot);
     if (client !== undefined)
-      this.decisions.add('classic', delays, this.context.clock.monotonic() - client.cameAt);
+      this.decisions.add('classic', delays, this.context.clock.monotonic() - client.arrivedAt);
   }
 
   protected override refusedWithoutSlot({ reject }: Client): void {
@@ -173,7 +165,7 @@ export class PaxosNode extends Leader {
   protected override leadershipLost(): void {
     super.leadershipLost();
     this.lease.end();
-    this.decisions.tell();
+    this.decisions.flush();
     for (const { reject } of this.proposals.values()) {
       reject(new Error('leadership was lost before the command was chosen; it may or may not be'));
     }

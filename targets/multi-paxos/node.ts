@@ -1,7 +1,4 @@
-/**
- * The Multi-Paxos node as a program that a cluster can run. Broken variants use `paxosProgram` with their own
- * class.
- */
+/** The Multi-Paxos node as a program. Broken variants call `paxosProgram` with their own class. */
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { PaxosNode } from './multi-paxos.ts';

@@ -1,6 +1,4 @@
-/**
- * Options of a Multi-Paxos node: those that all logs with a leader share, and leases for reads.
- */
+/** Options of a Multi-Paxos node: those that all logs with a leader share, and leases for reads. */
 import { count, createOptionParser, defaultValues, flag, option, type OptionValues } from '../lib/options.ts';
 import { LOG_OPTIONS } from '../lib/replicated-log/options.ts';
 

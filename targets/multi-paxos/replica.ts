@@ -43,7 +43,6 @@ export abstract class Replica {
   /** This node accepts nothing in lower ballots; durable. */
   protected promised: Ballot;
   protected role: Role = 'follower';
-  /** The node that this one follows, if any. */
   protected leader: NodeId | null = null;
   /** All slots up to this one are known to be chosen, and are applied. */
   protected applied = 0;
@@ -56,10 +55,8 @@ export abstract class Replica {
     this.log = storage.log;
     this.ballots = new Ballots(ids);
     this.configuration = new Configuration(ids);
-    this.machine = new AuditedMachine(
-      new SessionStore(this.options.maxSessions, this.options.maxStoreBytes),
-      context,
-    );
+    const store = new SessionStore(this.options.maxSessions, this.options.maxStoreBytes);
+    this.machine = new AuditedMachine(store, context);
     this.repeats = new Repeats(context.clock);
     this.promised = storage.promised;
     this.restoreSnapshot();
@@ -68,7 +65,6 @@ export abstract class Replica {
   /** Called when this node stops leading. Clients that wait for the leader must get an answer. */
   protected abstract leadershipLost(): void;
 
-  /** Called after each applied command. */
   protected abstract slotApplied(slot: number, outcome: Outcome): void;
 
   /** Sends immediately. Use it only for messages that do not depend on an unfinished write. */
@@ -82,8 +78,9 @@ export abstract class Replica {
   /** An acceptance counts only if the command, or one of a later ballot, is on disk or known to be chosen. */
   protected assertStored(ballot: Ballot, from: number, count: number): void {
     for (let slot = Math.max(from, this.applied + 1); slot < from + count; slot++) {
-      const own = this.log.at(slot);
-      const isStored = own?.ballot === ballot ? this.storage.isDurable(own) : (own?.ballot ?? 0) > ballot;
+      const stored = this.log.at(slot);
+      const isSuperseded = stored !== undefined && stored.ballot > ballot;
+      const isStored = isSuperseded || (stored?.ballot === ballot && this.storage.isDurable(stored));
       always(isStored, 'a command is on disk before it counts as accepted', { slot, ballot });
     }
   }
@@ -116,7 +113,6 @@ export abstract class Replica {
     this.storage.savePromise(this.promised);
   }
 
-  /** Becomes a follower of this leader, or of none while no leader is known. */
   protected follow(leader: NodeId | null): void {
     const before = this.role;
     this.role = 'follower';
@@ -129,8 +125,9 @@ export abstract class Replica {
   /** Applies the command of the next slot. Slots are applied in order and without gaps (PMS 3). */
   protected apply(command: Command | null): void {
     this.applied += 1;
-    const own = this.log.at(this.applied);
-    always(own !== undefined && equal(own.command, command), 'the applied command is the one in its slot');
+    const stored = this.log.at(this.applied);
+    const matchesSlot = stored !== undefined && equal(stored.command, command);
+    always(matchesSlot, 'the applied command is the one in its slot');
     this.slotApplied(this.applied, this.machine.apply(this.applied, command));
     this.takeSnapshotIfDue();
   }
@@ -138,12 +135,9 @@ export abstract class Replica {
   /** Compacts a long log (PML 5.5, PMMC 4.2). Each node does so by itself, from its applied state. */
   private takeSnapshotIfDue(): void {
     const { applied } = this;
-    const log = {
-      applied,
-      unsaved: this.machine.unsaved,
-      entryAt: (slot: number): Json | undefined => this.log.at(slot),
-    };
-    const base = compactionDue(log, this.storage.snapshot, this.options);
+    const { unsaved } = this.machine;
+    const entryAt = (slot: number): Json | undefined => this.log.at(slot);
+    const base = compactionDue({ applied, unsaved, entryAt }, this.storage.snapshot, this.options);
     if (base === undefined) return;
     this.storage.saveSnapshot({ index: applied, state: this.machine.save() }, base);
     this.context.failPoint('snapshot-saved');
@@ -157,7 +151,6 @@ export abstract class Replica {
     this.applied = this.storage.snapshot.index;
   }
 
-  /** The answer to `_/status`. */
   status(): NodeStatus & { readonly [field: string]: Json } {
     return {
       role: this.role,

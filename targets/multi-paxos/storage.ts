@@ -22,7 +22,6 @@ const FILES = { log: LOG_FILE, snapshot: SNAPSHOT_FILE };
 
 export class Storage {
   readonly log = new SlotLog();
-  /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
   readonly #journal: SnapshotJournal;
   #promised: Ballot = NO_BALLOT;
@@ -73,7 +72,6 @@ export class Storage {
     this.whenDurable(() => (this.#durablePromise = ballot));
   }
 
-  /** Stores commands that are accepted, or known to be chosen, in successive slots. */
   saveEntries(from: number, entries: readonly Accepted[]): void {
     this.log.write(from, entries);
     this.#journal.record(entriesRecord(from, entries));
@@ -81,7 +79,6 @@ export class Storage {
     this.whenDurable(() => entries.forEach((accepted) => this.#unsynced.delete(accepted)));
   }
 
-  /** Replaces the latest snapshot, and drops the slots up to `base`, which it covers. */
   saveSnapshot(snapshot: Snapshot, base: number): void {
     always(snapshot.index > (this.#snapshot?.index ?? 0), 'a snapshot is newer than the one before');
     this.#snapshot = snapshot;
@@ -90,7 +87,6 @@ export class Storage {
     this.#journal.compact(snapshot);
   }
 
-  /** Calls `run` once everything recorded so far is durable: immediately if it is already. */
   whenDurable(run: () => void): void {
     this.#journal.whenDurable(run);
   }

@@ -1,6 +1,4 @@
-/**
- * Multi-Paxos as a target: a linearizable store on five replicas, and its broken variants.
- */
+/** Multi-Paxos as a target: a linearizable store on five replicas, and its broken variants. */
 import { agreement } from '../../checkers/replication/agreement.ts';
 import { electionSafety } from '../../checkers/replication/election-safety.ts';
 import { progress } from '../../checkers/replication/progress.ts';
@@ -39,11 +37,11 @@ export default defineTarget({
   invariants: {
     'no acceptor forgets a promise or an accepted slot': noneForgets,
     'no later ballot has a leader while a lease holds': (statuses) => {
-      const all = Object.values(statuses);
-      const latest = Math.max(...all.map(({ role, epoch = 0 }) => (role === 'leader' ? epoch : 0)));
-      return all.every(
-        ({ leased, role, epoch }) => leased !== true || (role === 'leader' && epoch === latest),
-      );
+      const nodes = Object.values(statuses);
+      const leaders = nodes.filter(({ role }) => role === 'leader');
+      const latest = Math.max(...leaders.map(({ epoch = 0 }) => epoch));
+      const leaseHolders = nodes.filter(({ leased }) => leased === true);
+      return leaseHolders.every(({ role, epoch }) => role === 'leader' && epoch === latest);
     },
   },
   client: logClient,

@@ -10,7 +10,7 @@
 import { equal } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import type { Ballot } from '../lib/replicated-log/ballots.ts';
+import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Configuration } from '../lib/replicated-log/configuration.ts';
 import type { Accept, Message, Prepare } from './messages.ts';
 import type { Storage } from './storage.ts';
@@ -18,7 +18,6 @@ import type { Storage } from './storage.ts';
 export abstract class Acceptor {
   protected readonly context: NodeContext;
   protected readonly storage: Storage;
-  /** Every node plays every role. */
   protected readonly configuration: Configuration;
 
   constructor(context: NodeContext, storage: Storage) {
@@ -27,7 +26,6 @@ export abstract class Acceptor {
     this.configuration = new Configuration([context.id, ...context.peers]);
   }
 
-  /** Handles a message, which can come from this node itself. */
   protected abstract dispatch(from: NodeId, message: Message): void;
 
   /** Sends immediately. A message to this node itself arrives in a later microtask. */
@@ -43,14 +41,10 @@ export abstract class Acceptor {
     always(message.ballot <= promised, 'a ballot is promised on disk before it is used', {
       type: message.type,
     });
-    const told = message.type === 'promise' ? message.accepted : message.type === 'accepted' ? message : null;
-    always(
-      (told?.ballot ?? 0) <= (accepted?.ballot ?? 0),
-      'a proposal is on disk before it counts as accepted',
-    );
+    const isOnDisk = reportedBallot(message) <= (accepted?.ballot ?? NO_BALLOT);
+    always(isOnDisk, 'a proposal is on disk before it counts as accepted');
   }
 
-  /** Sends once everything recorded so far is durable. */
   protected reply(to: NodeId, message: Message): void {
     this.storage.whenDurable(() => this.send(to, message));
   }
@@ -72,15 +66,13 @@ export abstract class Acceptor {
     this.reply(from, { type: 'promise', instance, ballot, accepted });
   }
 
-  /** Promises to accept nothing in lower ballots. */
   protected promise(instance: string, ballot: Ballot): void {
     this.storage.at(instance).promised = ballot;
     this.persistPromise(instance);
   }
 
   /**
-   * Section 2.5: "an acceptor records its intended response in stable storage before actually sending the
-   * response".
+   * Section 2.5: "an acceptor records its intended response in stable storage before actually sending the response".
    */
   protected persistPromise(instance: string): void {
     this.storage.save(instance);
@@ -94,21 +86,23 @@ export abstract class Acceptor {
       this.reply(from, { type: 'reject', instance, ballot, promised });
       return;
     }
-    sometimes(
-      accepted !== null && !equal(accepted.value, value),
-      'a later ballot replaces an accepted value',
-    );
+    const replacesValue = accepted !== null && !equal(accepted.value, value);
+    sometimes(replacesValue, 'a later ballot replaces an accepted value');
     sometimes(ballot > promised, 'an acceptor accepts a ballot whose phase 1 it missed');
     if (ballot !== accepted?.ballot) {
       acceptance.promised = ballot;
       acceptance.accepted = { ballot, value };
       this.storage.save(instance);
     }
-    always(
-      ballot >= promised && ballot === acceptance.promised,
-      'an acceptor accepts only in the highest ballot that it knows',
-    );
+    const isHighest = ballot >= promised && ballot === acceptance.promised;
+    always(isHighest, 'an acceptor accepts only in the highest ballot that it knows');
     always(equal(acceptance.accepted, { ballot, value }), 'a ballot has one value', { instance, ballot });
     this.reply(from, { type: 'accepted', instance, ballot });
   }
+}
+
+/** The ballot of the proposal that the message reports as accepted. */
+function reportedBallot(message: Message): Ballot {
+  if (message.type === 'accepted') return message.ballot;
+  return (message.type === 'promise' ? message.accepted?.ballot : undefined) ?? NO_BALLOT;
 }

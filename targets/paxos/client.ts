@@ -9,10 +9,8 @@ import type { ClientFactory, Completion } from '../../harness/client/client.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { withLargeValues } from '../lib/large-values.ts';
 
-/** Timeout of one attempt; then the client asks another node. */
-const ATTEMPT_MS = 800;
-/** Longest pause between two attempts. */
-const BACK_OFF_MS = 50;
+const ATTEMPT_TIMEOUT_MS = 800;
+const BACK_OFF_MS_MAX = 50;
 
 export const consensusClient: ClientFactory = withLargeValues((context) => {
   const { random } = context;
@@ -24,7 +22,7 @@ export const consensusClient: ClientFactory = withLargeValues((context) => {
       let error = 'timed out';
       for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - context.now()) {
         const body = f === 'read' ? { key } : { key, value };
-        const reply = await context.call(node, f, body, Math.min(leftMs, ATTEMPT_MS));
+        const reply = await context.call(node, f, body, Math.min(leftMs, ATTEMPT_TIMEOUT_MS));
         if (reply.kind === 'answer' && isJsonObject(reply.body)) {
           return { type: 'ok', value: reply.body.value ?? null, node };
         }
@@ -34,7 +32,9 @@ export const consensusClient: ClientFactory = withLargeValues((context) => {
         if (reply.kind === 'refused' && reply.error.startsWith('bad-request')) break;
         const { nodes } = context;
         node = nodes[(nodes.indexOf(node) + 1) % nodes.length];
-        await context.sleep(Math.min(random.between(0, BACK_OFF_MS), Math.max(0, deadline - context.now())));
+        await context.sleep(
+          Math.min(random.between(0, BACK_OFF_MS_MAX), Math.max(0, deadline - context.now())),
+        );
       }
       return { type: uncertain && f !== 'read' ? 'info' : 'fail', error, node };
     },

@@ -23,24 +23,22 @@ export function isProposal(value: Json | undefined): value is Proposal {
   return isJsonObject(value) && natural(value.ballot) && isValue(value.value);
 }
 
-const both = { instance: string, ballot: natural };
+/** `instance` is the client's key as canonical JSON. */
+const common = { instance: string, ballot: natural };
 
 const MESSAGES = {
-  /** Phase 1a. `instance` is the client's key as canonical JSON. */
-  prepare: both,
-  /**
-   * Phase 1b: the acceptor accepts nothing in lower ballots from now on, and reports its last accepted
-   * proposal.
-   */
-  promise: { ...both, accepted: nullable(isProposal) },
+  /** Phase 1a. */
+  prepare: common,
+  /** Phase 1b: the acceptor accepts nothing in lower ballots from now on, and reports its last accepted proposal. */
+  promise: { ...common, accepted: nullable(isProposal) },
   /** Phase 2a. */
-  accept: { ...both, value: isValue },
+  accept: { ...common, value: isValue },
   /** Phase 2b: the acceptor has accepted the proposal of this ballot. */
-  accepted: both,
+  accepted: common,
   /** The acceptor has promised a higher ballot. This message is an optimisation (end of section 2.2). */
-  reject: { ...both, promised: natural },
+  reject: { ...common, promised: natural },
   /** The proposer is also the distinguished learner, and tells the other learners (section 2.3). */
-  chosen: { ...both, value: isValue },
+  chosen: { ...common, value: isValue },
 };
 
 export const isMessage = messageCheck(MESSAGES);

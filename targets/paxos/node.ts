@@ -1,7 +1,4 @@
-/**
- * The Paxos node as a program that a cluster can run. Broken variants use `paxosProgram` with their own
- * class.
- */
+/** The Paxos node as a program. Broken variants call `paxosProgram` with their own class. */
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { paxosOptions } from './options.ts';
 import { PaxosNode } from './paxos.ts';
@@ -10,10 +7,8 @@ import { Storage } from './storage.ts';
 export function paxosProgram(Node: typeof PaxosNode): NodeProgram {
   return {
     async start(context) {
-      const node = new Node(
-        context,
-        await Storage.open(context.disk, paxosOptions(context.options).journalBytes),
-      );
+      const storage = await Storage.open(context.disk, paxosOptions(context.options).journalBytes);
+      const node = new Node(context, storage);
       node.start();
       return node;
     },

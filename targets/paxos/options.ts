@@ -1,10 +1,7 @@
-/**
- * Options of a Paxos node.
- */
+/** Options of a Paxos node. */
 import { count, createOptionParser, defaultValues, option, positive, range } from '../lib/options.ts';
 import { STORE_BYTES_DEFAULT } from '../lib/replicated-log/options.ts';
 
-/** All times are in milliseconds. */
 const OPTIONS = {
   /** A message without an answer is sent again after this time. */
   resendMs: option(positive, 300),

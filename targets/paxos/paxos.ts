@@ -16,9 +16,7 @@ import { isLarge, withinLimits } from '../lib/sizes.ts';
 import { isMessage, type Message, type Proposal } from './messages.ts';
 import { Proposer } from './proposer.ts';
 
-/** A Paxos node. Broken variants extend it. */
 export class PaxosNode extends Proposer {
-  /** The chosen values that this node knows, by instance. */
   readonly #decisions = new Map<string, Json>();
   readonly #backlog = new Backlog();
 
@@ -31,8 +29,8 @@ export class PaxosNode extends Proposer {
     });
     this.context.clients.serve(
       withinLimits({
-        propose: (body) => this.#decide(instanceOf(body), valueOf(body)),
-        read: (body) => this.#decide(instanceOf(body)),
+        propose: (body) => this.#decide(parseInstance(body), parseValue(body)),
+        read: (body) => this.#decide(parseInstance(body)),
       }),
     );
   }
@@ -43,10 +41,8 @@ export class PaxosNode extends Proposer {
     if (value !== undefined && this.storage.bytes >= this.options.maxStoreBytes)
       throw new Refusal('store-full: the chosen values have reached the option "maxStoreBytes"');
     const chosen = await this.#backlog.admit(value ?? null, () => this.request(instance, value));
-    always(
-      chosen !== null || (value === undefined && known === undefined),
-      'only a read of an open instance finds nothing',
-    );
+    const mayFindNothing = value === undefined && known === undefined;
+    always(chosen !== null || mayFindNothing, 'only a read of an open instance finds nothing');
     return { value: chosen };
   }
 
@@ -98,12 +94,12 @@ export class PaxosNode extends Proposer {
   }
 }
 
-function instanceOf({ key }: Partial<JsonObject>): string {
+function parseInstance({ key }: Partial<JsonObject>): string {
   if (key === undefined) throw malformed('key', 'must identify the Paxos instance');
   return canonical(key);
 }
 
-function valueOf({ value }: Partial<JsonObject>): Json {
+function parseValue({ value }: Partial<JsonObject>): Json {
   if (value === undefined || value === null)
     throw malformed('value', 'is required and must not be null, because null means that no value is chosen');
   return value;

@@ -8,10 +8,9 @@
  *    the clients only read, and the answer is that nothing was chosen: no acceptor of this majority had
  *    accepted anything when the first of them answered.
  *
- * A proposer repeats its messages until they are answered. Two proposers could reject each other's ballots
- * for ever (section 2.4). Instead of electing a distinguished proposer, a rejected proposer waits for a
- * random time whose limit doubles. A proposer can give up at any time (end of section 2.2), and does when no
- * client waits any more.
+ * A proposer repeats its messages until they are answered. Two proposers could reject each other's ballots for ever
+ * (section 2.4). Instead of electing a distinguished proposer, a rejected proposer waits for a random time whose limit
+ * doubles. A proposer can give up at any time (end of section 2.2), and does when no client waits any more.
  */
 import { equal, type Json } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -22,14 +21,12 @@ import { Acceptor } from './acceptor.ts';
 import type { Accepted, Message, PromiseReply, Proposal, Reject } from './messages.ts';
 import { paxosOptions } from './options.ts';
 
-/** With this many repeats, most ballots reach a majority although half of their messages are left out. */
-const REPEATS_MIN = 4;
+/** `rarely` drops messages only if this many resends fit into `patienceMs`. Most ballots then still succeed. */
+const RESENDS_MIN = 4;
 
-/** A client that waits for the chosen value. */
 interface Request {
   /** The value to propose; undefined for a read. */
   readonly value: Json | undefined;
-  /** When to give up, on the monotonic clock. */
   readonly deadline: number;
   /** True if the value was sent to acceptors, so that it may be chosen. */
   offered: boolean;
@@ -42,13 +39,10 @@ interface InstanceWork {
   requests: Request[];
   /** The current ballot; undefined while there is none. */
   attempt: Attempt | undefined;
-  /** The highest ballot heard of. */
-  above: Ballot;
-  /** Number of ballots that a majority could no longer accept. */
-  outbid: number;
+  highestSeen: Ballot;
+  timesOutbid: number;
 }
 
-/** One ballot for an instance. */
 interface Attempt {
   readonly work: InstanceWork;
   readonly ballot: Ballot;
@@ -56,11 +50,9 @@ interface Attempt {
   readonly requests: readonly Request[];
   /** Phase 1: the proposal that each acceptor reported with its promise, in the order of arrival. */
   readonly promises: Map<NodeId, Proposal | null>;
-  /** Phase 2: the acceptors that have accepted `value`. */
   readonly acceptedBy: Set<NodeId>;
   /** Undefined in phase 1. */
   value: Json | undefined;
-  /** Acceptors that have promised a higher ballot. */
   readonly rejectedBy: Set<NodeId>;
 }
 
@@ -77,17 +69,18 @@ export abstract class Proposer extends Acceptor {
   protected request(instance: string, value?: Json): Promise<Json> {
     const deadline = this.context.clock.monotonic() + this.options.patienceMs;
     return new Promise((resolve, reject) => {
-      let work = this.#inProgress.get(instance);
-      if (work === undefined) {
-        work = { instance, requests: [], attempt: undefined, above: NO_BALLOT, outbid: 0 };
-        this.#inProgress.set(instance, work);
-      }
+      const work = this.#inProgress.getOrInsertComputed(instance, () => ({
+        instance,
+        requests: [],
+        attempt: undefined,
+        highestSeen: NO_BALLOT,
+        timesOutbid: 0,
+      }));
       work.requests.push({ value, deadline, offered: false, resolve, reject });
-      if (work.requests.length === 1) this.#begin(work);
+      if (work.requests.length === 1) this.#beginBallot(work);
     });
   }
 
-  /** Answers all clients that wait for this instance. */
   protected answer(instance: string, decision: Json): void {
     const work = this.#inProgress.get(instance);
     if (work === undefined) return;
@@ -101,8 +94,8 @@ export abstract class Proposer extends Acceptor {
     if (this.#inProgress.get(work.instance) === work) this.#inProgress.delete(work.instance);
   }
 
-  /** True if a client still waits for this instance. Rejects the requests whose time is up. */
-  #isWanted(work: InstanceWork): boolean {
+  /** Rejects the requests whose time is up. Returns true if a client still waits for this instance. */
+  #expireRequests(work: InstanceWork): boolean {
     const now = this.context.clock.monotonic();
     for (const { deadline, offered, reject } of work.requests) {
       if (deadline > now) continue;
@@ -119,13 +112,13 @@ export abstract class Proposer extends Acceptor {
    * Phase 1a. The node's own promise is the durable record that the ballot is used (section 2.5), so it comes
    * before any message.
    */
-  #begin(work: InstanceWork): void {
-    if (!this.#isWanted(work)) return;
+  #beginBallot(work: InstanceWork): void {
+    if (!this.#expireRequests(work)) return;
     const { instance } = work;
-    const above = Math.max(work.above, this.storage.at(instance).promised);
+    const highestSeen = Math.max(work.highestSeen, this.storage.at(instance).promised);
     const attempt: Attempt = {
       work,
-      ballot: this.ballots.next(above, this.context.id),
+      ballot: this.ballots.next(highestSeen, this.context.id),
       requests: [...work.requests],
       promises: new Map(),
       acceptedBy: new Set(),
@@ -134,17 +127,17 @@ export abstract class Proposer extends Acceptor {
     };
     always(attempt.ballot > this.storage.at(instance).promised, 'a new ballot is above every promise');
     always(this.ballots.proposerOf(attempt.ballot) === this.context.id, 'a node uses only its own ballots');
-    sometimes(work.outbid > 1, 'a proposer is outbid twice');
+    sometimes(work.timesOutbid > 1, 'a proposer is outbid twice');
     work.attempt = attempt;
     this.promise(instance, attempt.ballot);
-    this.storage.whenDurable(() => this.#ask(attempt));
+    this.storage.whenDurable(() => this.#sendUntilAnswered(attempt));
   }
 
   /** Sends to all acceptors that have not answered, and repeats that at intervals. */
-  #ask(attempt: Attempt): void {
-    if (attempt.work.attempt !== attempt || !this.#isWanted(attempt.work)) return;
+  #sendUntilAnswered(attempt: Attempt): void {
+    if (attempt.work.attempt !== attempt || !this.#expireRequests(attempt.work)) return;
     if (this.#repeats.allows('accept', [attempt.value ?? null])) this.#send(attempt);
-    this.context.timers.after(this.options.resendMs, () => this.#ask(attempt));
+    this.context.timers.after(this.options.resendMs, () => this.#sendUntilAnswered(attempt));
   }
 
   #send({ work: { instance }, ballot, value, promises, acceptedBy }: Attempt): void {
@@ -153,13 +146,11 @@ export abstract class Proposer extends Acceptor {
       ? { type: 'prepare', instance, ballot }
       : { type: 'accept', instance, ballot, value };
     const answered = prepares ? promises : acceptedBy;
-    // Leaving an acceptor out only delays a ballot if repeats follow before its clients give up.
-    const mayLeaveOut = REPEATS_MIN * this.options.resendMs <= this.options.patienceMs;
+    const mayLeaveOut = RESENDS_MIN * this.options.resendMs <= this.options.patienceMs;
     for (const node of this.configuration.voters)
       if (!answered.has(node) && !(mayLeaveOut && rarely('leave an acceptor out'))) this.send(node, message);
   }
 
-  /** The current attempt at this instance, if it has this ballot. */
   #attemptOf(instance: string, ballot: Ballot): Attempt | undefined {
     const attempt = this.#inProgress.get(instance)?.attempt;
     return attempt !== undefined && attempt.ballot === ballot ? attempt : undefined;
@@ -171,9 +162,9 @@ export abstract class Proposer extends Acceptor {
     always(ballot === attempt.ballot, 'only answers to this ballot count');
     attempt.promises.set(from, accepted);
     if (attempt.promises.size < this.configuration.majority) return;
-    const own = attempt.work.requests.find(({ value }) => value !== undefined)?.value;
+    const clientValue = attempt.work.requests.find(({ value }) => value !== undefined)?.value;
     const reported = [...attempt.promises.values()].filter((proposal) => proposal !== null);
-    const value = this.valueToPropose(reported, own);
+    const value = this.valueToPropose(reported, clientValue);
     this.#assertAdopted(attempt, value);
     if (value === undefined) this.#readNothing(attempt);
     else this.#propose(attempt, value);
@@ -186,10 +177,8 @@ export abstract class Proposer extends Acceptor {
     always(highest < ballot, 'no ballot is used twice', { instance: work.instance, ballot });
     for (const proposal of reported) {
       const isAdopted = value !== undefined && equal(proposal.value, value);
-      always(
-        isAdopted || proposal.ballot < highest,
-        'a proposer adopts the value of the highest reported ballot',
-      );
+      const isAdoptedOrOlder = isAdopted || proposal.ballot < highest;
+      always(isAdoptedOrOlder, 'a proposer adopts the value of the highest reported ballot');
       sometimes(!isAdopted, 'promises report different values');
     }
   }
@@ -199,12 +188,9 @@ export abstract class Proposer extends Acceptor {
     return 2 * count > this.context.peers.length + 1;
   }
 
-  /**
-   * P2c: the value of the highest-numbered reported proposal; the client's own value only if none was
-   * reported.
-   */
-  protected valueToPropose(reported: readonly Proposal[], own: Json | undefined): Json | undefined {
-    if (reported.length === 0) return own;
+  /** P2c: the value of the highest-numbered reported proposal; the client's own value only if none was reported. */
+  protected valueToPropose(reported: readonly Proposal[], clientValue: Json | undefined): Json | undefined {
+    if (reported.length === 0) return clientValue;
     const [highest] = reported.toSorted((a, b) => b.ballot - a.ballot);
     return highest.value;
   }
@@ -217,7 +203,7 @@ export abstract class Proposer extends Acceptor {
     sometimes(work.requests.length > requests.length, 'a read arrives during a ballot that finds nothing');
     for (const { resolve } of requests) resolve(null);
     work.requests = work.requests.filter((request) => !requests.includes(request));
-    this.#begin(work);
+    this.#beginBallot(work);
   }
 
   /** Phase 2a. */
@@ -253,19 +239,24 @@ export abstract class Proposer extends Acceptor {
     if (attempt === undefined || attempt.rejectedBy.has(from)) return;
     const { work, rejectedBy } = attempt;
     const { stallMs, backOffMs } = this.options;
-    work.above = Math.max(work.above, promised);
+    work.highestSeen = Math.max(work.highestSeen, promised);
     rejectedBy.add(from);
-    if (rejectedBy.size === 1) this.#beginAgain(attempt, stallMs);
-    if (rejectedBy.size !== this.configuration.voters.length - this.configuration.majority + 1) return;
-    work.outbid += 1;
-    const [least, most] = backOffMs;
-    this.#beginAgain(attempt, this.context.random.between(0, Math.min(most, least * 2 ** work.outbid)));
+    if (rejectedBy.size === 1) this.#scheduleNextBallot(attempt, stallMs);
+    const { voters, majority } = this.configuration;
+    const isJustOutbid = voters.length - rejectedBy.size === majority - 1;
+    if (!isJustOutbid) return;
+    work.timesOutbid += 1;
+    const [baseMs, limitMs] = backOffMs;
+    this.#scheduleNextBallot(
+      attempt,
+      this.context.random.between(0, Math.min(limitMs, baseMs * 2 ** work.timesOutbid)),
+    );
   }
 
-  #beginAgain(attempt: Attempt, afterMs: number): void {
+  #scheduleNextBallot(attempt: Attempt, afterMs: number): void {
     const { work } = attempt;
     this.context.timers.after(afterMs, () => {
-      if (work.attempt === attempt) this.#begin(work);
+      if (work.attempt === attempt) this.#beginBallot(work);
     });
   }
 }

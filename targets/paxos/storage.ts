@@ -3,10 +3,8 @@
  * the highest-numbered proposal it accepted. The proposer needs no file, because it promises each of its
  * ballots to itself first.
  *
- * Changes take effect in memory at once, and the journal writes them in the background
- * (lib/storage/journal.ts).
+ * Changes take effect in memory at once, and the journal writes them in the background (lib/storage/journal.ts).
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
@@ -21,15 +19,12 @@ export const JOURNAL_FILE = 'paxos.log';
 /** There is no snapshot. At each start, and when it is long, the journal is rewritten with one record per instance. */
 const FILES = { log: JOURNAL_FILE, snapshot: 'paxos.snapshot' };
 
-/** The state of an acceptor for one instance. */
 export interface Acceptance {
   promised: Ballot;
-  /** The highest-numbered accepted proposal. */
   accepted: Proposal | null;
 }
 
 export class Storage {
-  /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
   readonly #acceptances = new Map<string, Acceptance>();
   readonly #journal: Journal;
@@ -55,19 +50,17 @@ export class Storage {
     return storage;
   }
 
-  /** Number of instances that this acceptor has heard of. */
   get size(): number {
     return this.#acceptances.size;
   }
 
-  /** The size of all keys and accepted values. */
   get bytes(): number {
     return this.#bytes;
   }
 
   /** The state for an instance. The acceptor changes it in place, and then calls `save`. */
   at(instance: string): Acceptance {
-    return getOrInsert(this.#acceptances, instance, () => ({ promised: NO_BALLOT, accepted: null }));
+    return this.#acceptances.getOrInsertComputed(instance, () => ({ promised: NO_BALLOT, accepted: null }));
   }
 
   durableAt(instance: string): Readonly<Acceptance> {
@@ -78,7 +71,7 @@ export class Storage {
     this.#measure(instance);
     const record = recordOf(instance, this.at(instance));
     this.#journal.record(record);
-    this.whenDurable(() => this.#noteDurable(...acceptanceIn(record)));
+    this.whenDurable(() => this.#noteDurable(...parseRecord(record)));
     if (this.#journal.hasGrownBy(this.#journalBytes)) this.#journal.shorten();
   }
 
@@ -92,7 +85,6 @@ export class Storage {
     this.#durable.set(instance, { ...acceptance });
   }
 
-  /** Calls `run` once everything saved so far is durable: immediately if it is already. */
   whenDurable(run: () => void): void {
     this.#journal.whenDurable(run);
   }
@@ -106,8 +98,8 @@ export class Storage {
   #checkedImage(disk: NodeDisk): Json[] {
     const records = [...this.#image()];
     const restored = new Storage(disk, { records, saved: undefined, tornBytes: 0 }, this.#journalBytes);
-    const isSame = [...this.#acceptances].every(([instance, own]) =>
-      equal({ ...own }, { ...restored.at(instance) }),
+    const isSame = [...this.#acceptances].every(([instance, acceptance]) =>
+      equal({ ...acceptance }, { ...restored.at(instance) }),
     );
     always(isSame, 'a new journal restores every promise and accepted proposal');
     return records;
@@ -118,14 +110,14 @@ export class Storage {
   }
 
   #replay(record: Json): void {
-    const [instance, acceptance] = acceptanceIn(record);
+    const [instance, acceptance] = parseRecord(record);
     this.#acceptances.set(instance, acceptance);
     this.#measure(instance);
     this.#noteDurable(instance, acceptance);
   }
 }
 
-function acceptanceIn(record: Json): [instance: string, Acceptance] {
+function parseRecord(record: Json): [instance: string, Acceptance] {
   if (isJsonObject(record) && typeof record.instance === 'string' && natural(record.promised)) {
     const { instance, promised, accepted } = record;
     if (accepted === null || isProposal(accepted)) return [instance, { promised, accepted }];

@@ -1,6 +1,4 @@
-/**
- * Paxos as a target: consensus on many independent values by five nodes, and its broken variants.
- */
+/** Paxos as a target: consensus on many independent values by five nodes, and its broken variants. */
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target/define-target.ts';

@@ -2,10 +2,9 @@
  * Leader election (section 3.4) with the pre-vote phase (section 9.6), and the successor's part in a
  * leadership transfer (section 3.10).
  *
- * When its election timeout passes, a server first asks whether a majority would vote for it, without
- * changing its term. So a server that returns from a partition does not depose a working leader. For the same
- * reason servers ignore vote requests while they hear from a leader, unless the leader itself asked for the
- * election (a transfer).
+ * When its election timeout passes, a server first asks whether a majority would vote for it, without changing its
+ * term. So a server that returns from a partition does not depose a working leader. For the same reason servers ignore
+ * vote requests while they hear from a leader, unless the leader itself asked for the election (a transfer).
  */
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -17,16 +16,11 @@ import { mostVoters } from './rules.ts';
 export abstract class Election extends Replica {
   /** Fires when no leader was heard from for an election timeout (section 3.4 and chapter 9). */
   private readonly electionTimer = new ElectionTimer(this.context, this.options.electionTimeoutMs);
-  /** When this server last heard from the leader of its term, on the monotonic clock. */
   private heardFromLeader = -Infinity;
-  /**
-   * True after a start with `leaseReads`. Before a restart, this server may have confirmed a lease that still holds.
-   */
+  /** With `leaseReads`, this server may have confirmed a lease before its restart, and that lease may still hold. */
   private mayOweLease = false;
-  /** Servers that granted the current vote or pre-vote. */
   private granted = new Set<NodeId>();
 
-  /** Called when this server wins the election of its term. */
   protected abstract leadershipGained(): void;
 
   protected startElectionTimer(): void {
@@ -38,9 +32,9 @@ export abstract class Election extends Replica {
   private electionTimedOut(): void {
     this.electionTimer.reset();
     // Learners and removed servers do not become candidates (section 4.2).
-    const votes = this.electorate.voters.includes(this.context.id) || this.isBeingRemoved();
-    if (this.role !== 'leader' && votes)
-      this.stand(rarely('skip the pre-vote') ? 'candidate' : 'pre-candidate');
+    const mayRun = this.electorate.voters.includes(this.context.id) || this.isBeingRemoved();
+    if (this.role === 'leader' || !mayRun) return;
+    this.campaign(rarely('skip the pre-vote') ? 'candidate' : 'pre-candidate');
   }
 
   /**
@@ -63,10 +57,9 @@ export abstract class Election extends Replica {
   }
 
   /**
-   * Asks for votes or pre-votes. The server's own vote must be durable before it counts and before the
-   * requests leave.
+   * Asks for votes or pre-votes. The server's own vote must be durable before it counts and before the requests leave.
    */
-  private stand(role: 'pre-candidate' | 'candidate', transfer = false): void {
+  private campaign(role: 'pre-candidate' | 'candidate', transfer = false): void {
     this.role = role;
     this.granted = new Set();
     if (role === 'candidate') this.enterTerm(this.term + 1, this.context.id);
@@ -99,18 +92,18 @@ export abstract class Election extends Replica {
       this.onPreVoteRequest(from, request);
       return;
     }
-    const free = this.vote === null || this.vote === from;
-    const granted = request.term === this.term && free && this.isUpToDate(request);
+    const isVoteFree = this.vote === null || this.vote === from;
+    const granted = request.term === this.term && isVoteFree && this.isUpToDate(request);
     if (granted && this.vote === null) {
       this.vote = from;
       this.persistHardState();
       this.context.failPoint('vote-recorded');
       this.context.log.info('voted', { term: this.term, for: from });
     }
-    const lead = request.lastTerm - this.log.lastTerm || request.lastIndex - this.log.lastIndex;
-    always(!granted || lead >= 0, 'no vote goes to a log that is behind');
+    const candidateLead = request.lastTerm - this.log.lastTerm || request.lastIndex - this.log.lastIndex;
+    always(!granted || candidateLead >= 0, 'no vote goes to a log that is behind');
     always(!granted || request.term === this.storage.hardState.term, 'a vote is for the current term');
-    sometimes(request.term === this.term && !free, 'two candidates ask for one vote');
+    sometimes(request.term === this.term && !isVoteFree, 'two candidates ask for one vote');
     if (granted) this.electionTimer.reset();
     this.reply(from, { type: 'vote-reply', term: this.term, preVote: false, granted });
   }
@@ -139,9 +132,8 @@ export abstract class Election extends Replica {
   }
 
   /**
-   * Section 3.6.1, the election restriction: the candidate's last entry has a later term than this server's,
-   * or the same term and at least the same index. This rule keeps all committed entries in every later
-   * leader.
+   * Section 3.6.1, the election restriction: the candidate's last entry has a later term than this server's, or the
+   * same term and at least the same index. This rule keeps all committed entries in every later leader.
    */
   protected isUpToDate({ lastTerm, lastIndex }: VoteRequest): boolean {
     return (
@@ -151,28 +143,24 @@ export abstract class Election extends Replica {
 
   protected onVoteReply(from: NodeId, reply: VoteReply): void {
     if (!reply.granted) return;
-    const awaited = reply.preVote
+    const isForThisCampaign = reply.preVote
       ? this.role === 'pre-candidate' && reply.term === this.term + 1
       : this.role === 'candidate' && reply.term === this.term;
-    if (awaited) this.countVote(from);
+    if (isForThisCampaign) this.countVote(from);
   }
 
   private countVote(voter: NodeId): void {
     this.granted.add(voter);
     if (!this.electorate.hasQuorum(this.granted)) return;
-    if (this.role === 'pre-candidate') this.stand('candidate');
+    if (this.role === 'pre-candidate') this.campaign('candidate');
     else this.becomeLeader();
   }
 
   private becomeLeader(): void {
-    always(
-      mostVoters(this.log.members, (voter) => this.granted.has(voter)),
-      'a majority elects a leader',
-    );
-    sometimes(
-      this.log.lastIndex > this.commitIndex,
-      'a new leader has entries that it does not know as committed',
-    );
+    const hasMajority = mostVoters(this.log.members, (voter) => this.granted.has(voter));
+    always(hasMajority, 'a majority elects a leader');
+    const hasUncommitted = this.log.lastIndex > this.commitIndex;
+    sometimes(hasUncommitted, 'a new leader has entries that it does not know as committed');
     this.role = 'leader';
     this.leader = this.context.id;
     this.context.log.info('became-leader', { term: this.term });
@@ -184,6 +172,6 @@ export abstract class Election extends Replica {
   protected onTimeoutNow(message: TimeoutNow): void {
     if (message.term !== this.term || this.role === 'leader') return;
     this.electionTimer.reset();
-    this.stand('candidate', true);
+    this.campaign('candidate', true);
   }
 }

@@ -6,12 +6,11 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { Election } from './election.ts';
 import type { Entry } from './log.ts';
-import type { AppendRequest, SnapshotChunk } from './messages.ts';
+import { NO_CONFLICT_TERM, type AppendReject, type AppendRequest, type SnapshotChunk } from './messages.ts';
 import { SnapshotReceiver } from './snapshot-transfer.ts';
 import type { Snapshot } from './storage.ts';
 
 export abstract class Follower extends Election {
-  /** A partly received snapshot. */
   private incoming: SnapshotReceiver | null = null;
   /** The most that this server has acknowledged in its latest term. Only an assertion reads it. */
   private acknowledged = { term: 0, index: 0 };
@@ -23,32 +22,30 @@ export abstract class Follower extends Election {
   protected onAppendRequest(from: NodeId, request: AppendRequest): void {
     const { term, round, previousIndex, previousTerm, entries } = request;
     if (term < this.term) {
-      this.tellTerm(from);
+      this.rejectOldTerm(from);
       return;
     }
     this.followLeader(from);
-    const ours = this.log.termAt(previousIndex);
+    const localTerm = this.log.termAt(previousIndex);
     if (previousIndex > this.log.lastIndex) {
-      this.reply(from, this.reject(request, this.log.lastIndex + 1, 0));
-    } else if (ours !== undefined && ours !== previousTerm) {
-      this.reply(from, this.reject(request, this.log.firstIndexOfTermAt(previousIndex), ours));
-    } else {
-      // Entries up to the base are in the snapshot. They are committed, so they equal the leader's.
-      const matchIndex = previousIndex + entries.length;
-      this.acceptEntries(previousIndex + 1, entries);
-      always(
-        matchIndex < this.log.baseIndex ||
-          this.log.termAt(matchIndex) === (entries.at(-1)?.term ?? previousTerm),
-        "an acknowledged log ends like the leader's",
-      );
-      const committed = this.commitIndex;
-      this.commitTo(Math.min(request.commitIndex, matchIndex));
-      this.acknowledge(from, matchIndex, round);
-      always(
-        this.commitIndex <= Math.max(committed, this.acknowledged.index),
-        'a follower commits only what it shares with the leader',
-      );
+      this.reply(from, this.rejection(request, this.log.lastIndex + 1, NO_CONFLICT_TERM));
+      return;
     }
+    // A compacted entry has no known term. It is committed, so it equals the leader's.
+    if (localTerm !== undefined && localTerm !== previousTerm) {
+      this.reply(from, this.rejection(request, this.log.firstIndexOfTermAt(previousIndex), localTerm));
+      return;
+    }
+    const matchIndex = previousIndex + entries.length;
+    this.acceptEntries(previousIndex + 1, entries);
+    const lastTerm = entries.at(-1)?.term ?? previousTerm;
+    const endsAlike = matchIndex < this.log.baseIndex || this.log.termAt(matchIndex) === lastTerm;
+    always(endsAlike, "an acknowledged log ends like the leader's");
+    const committed = this.commitIndex;
+    this.commitTo(Math.min(request.commitIndex, matchIndex));
+    this.acknowledge(from, matchIndex, round);
+    const isShared = this.commitIndex <= Math.max(committed, this.acknowledged.index);
+    always(isShared, 'a follower commits only what it shares with the leader');
   }
 
   private acknowledge(to: NodeId, matchIndex: number, round: number): void {
@@ -61,27 +58,24 @@ export abstract class Follower extends Election {
   protected override checkState(): void {
     super.checkState();
     const { term, index } = this.acknowledged;
-    always(
-      term < this.term || index <= this.log.lastIndex,
-      'only a later leader removes acknowledged entries',
-    );
+    const keepsAcknowledged = term < this.term || index <= this.log.lastIndex;
+    always(keepsAcknowledged, 'only a later leader removes acknowledged entries');
   }
 
   /**
-   * Answers a message of an earlier term, and repeats none of its fields. The sender may lead the current term by now,
-   * and would take them for the answer to a current message. After a restart, it even uses the same rounds again.
+   * Rejects a message of an earlier term without echoing its fields. The sender may lead the current term by now, and
+   * would mistake the echo for the answer to a current message. After a restart, it even reuses its round numbers.
    */
-  private tellTerm(to: NodeId): void {
-    this.reply(to, this.reject({ previousIndex: 0, round: 0 }, this.log.lastIndex + 1, 0));
+  private rejectOldTerm(to: NodeId): void {
+    this.reply(to, this.rejection({ previousIndex: 0, round: 0 }, this.log.lastIndex + 1, NO_CONFLICT_TERM));
   }
 
-  private reject(
+  private rejection(
     { previousIndex, round }: Pick<AppendRequest, 'previousIndex' | 'round'>,
     conflictIndex: number,
     conflictTerm: number,
-  ) {
-    const term = this.term;
-    return { type: 'append-reject', term, previousIndex, conflictIndex, conflictTerm, round } as const;
+  ): AppendReject {
+    return { type: 'append-reject', term: this.term, previousIndex, conflictIndex, conflictTerm, round };
   }
 
   /**
@@ -106,7 +100,7 @@ export abstract class Follower extends Election {
   /** InstallSnapshot: collects the chunks, and installs the snapshot when it is complete. */
   protected onSnapshotChunk(from: NodeId, chunk: SnapshotChunk): void {
     if (chunk.term < this.term) {
-      this.tellTerm(from);
+      this.rejectOldTerm(from);
       return;
     }
     this.followLeader(from);

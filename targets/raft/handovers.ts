@@ -15,11 +15,11 @@ import { kv } from '../workloads/kv.ts';
 import { withOperator } from '../workloads/store/operator.ts';
 
 const WORDS = { what: 'transfers', needed: [['transfer']], others: Object.keys(kv.operations) };
-/** The leader refuses a successor that is no other voter. */
+/** The leader rejects a transfer to itself or to a node that is not a voter, so any of these is safe to request. */
 const SUCCESSORS = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
 /** @param leaders the nodes whose logs say that they led the term */
-function problemOf(call: Call, to: string, term: string, leaders: readonly string[]): Problem {
+function describeFailedTransfer(call: Call, to: string, term: string, leaders: readonly string[]): Problem {
   const title = 'Leadership was not handed over';
   return {
     title,
@@ -45,21 +45,23 @@ function problemOf(call: Call, to: string, term: string, leaders: readonly strin
 export const handover: Checker = {
   name: 'handover',
   check(history, { logs }) {
-    const done = pairCalls(history).flatMap(({ invoke, completion }) =>
+    const transfers = pairCalls(history).flatMap(({ invoke, completion }) =>
       invoke.f === 'transfer' && completion?.type === 'ok' ? { invoke, completion } : [],
     );
     const elected = Object.entries(logs).flatMap(([node, log]) =>
       log.flatMap(({ event, term }) => (event === 'became-leader' ? { node, term } : [])),
     );
     const byTerm = Map.groupBy(elected, ({ term }) => term);
-    const problems = done.flatMap((call) => {
+    const problems = transfers.flatMap((call) => {
       const { to = null } = isJsonObject(call.invoke.value) ? call.invoke.value : {};
       const { term = null } = isJsonObject(call.completion.value) ? call.completion.value : {};
       const leaders = byTerm.get(term)?.map(({ node }) => node) ?? [];
-      return leaders.some((node) => node === to) ? [] : problemOf(call, keyText(to), show(term), leaders);
+      return leaders.some((node) => node === to)
+        ? []
+        : describeFailedTransfer(call, keyText(to), show(term), leaders);
     });
-    const summary = `${plural(done.length, 'leadership transfer')}, ${problems.length} without effect.`;
-    return examinedBy(WORDS, history, done.length, { valid: problems.length === 0, summary, problems });
+    const summary = `${plural(transfers.length, 'leadership transfer')}, ${problems.length} without effect.`;
+    return examinedBy(WORDS, history, transfers.length, { valid: problems.length === 0, summary, problems });
   },
 };
 

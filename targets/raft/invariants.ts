@@ -1,7 +1,7 @@
 /**
- * The rules of Raft that concern several servers, for a target's `invariants`. They fail when a promise is broken, and
- * need not wait for the crashes and elections after which a client would notice. A server that is down has no status,
- * and is taken to have kept its promises.
+ * The rules of Raft that concern several servers, for a target's `invariants`. They fail as soon as a rule is broken,
+ * without the crashes and elections after which a client would notice. A server that is down has no status, and is
+ * assumed to comply.
  */
 import { equal } from '../../harness/base/json.ts';
 import type { NodeId, NodeStatus } from '../../harness/node/program.ts';
@@ -40,65 +40,60 @@ export const RULE_FIELDS: readonly (keyof Status)[] = [
 type Group = ReadonlyMap<NodeId, Status>;
 type Rule = (group: Group) => boolean;
 
-function ofLeaders(holds: (leader: Status, id: NodeId, group: Group) => boolean): Rule {
+function forEveryLeader(holds: (leader: Status, group: Group, id: NodeId) => boolean): Rule {
   return (group) => {
-    for (const [id, own] of group) if (own.role === 'leader' && !holds(own, id, group)) return false;
+    for (const [id, status] of group) if (status.role === 'leader' && !holds(status, group, id)) return false;
     return true;
   };
 }
 
-function ofPairs(holds: (one: Status, other: Status) => boolean): Rule {
+function forEveryPair(holds: (a: Status, b: Status) => boolean): Rule {
   return (group) => {
-    const all = [...group.values()];
-    return all.every((one) => all.every((other) => one === other || holds(one, other)));
+    const statuses = [...group.values()];
+    return statuses.every((a) => statuses.every((b) => a === b || holds(a, b)));
   };
 }
 
-function byMajority(leader: Status, group: Group, agrees: (voter: Status) => boolean): boolean {
+function majorityAgrees(leader: Status, group: Group, agrees: (voter: Status) => boolean): boolean {
   return mostVoters(leader, (id) => {
     const voter = group.get(id);
     return voter === undefined || agrees(voter);
   });
 }
 
+/** In a status, `epoch` is the term. */
 const RULES: Readonly<Record<string, Rule>> = {
-  'a majority remembers its vote for the leader': ofLeaders(
-    (leader, id, group) =>
-      leader.membersIndex > leader.noopIndex ||
-      byMajority(
-        leader,
-        group,
-        ({ epoch, vote }) => epoch > leader.epoch || (epoch === leader.epoch && vote === id),
-      ),
+  'a majority remembers its vote for the leader': forEveryLeader((leader, group, id) => {
+    const membersChangedSinceElection = leader.membersIndex > leader.noopIndex;
+    if (membersChangedSinceElection) return true;
+    const remembers = ({ epoch, vote }: Status): boolean =>
+      epoch > leader.epoch || (epoch === leader.epoch && vote === id);
+    return majorityAgrees(leader, group, remembers);
+  }),
+  'a majority has the committed entries on disk': forEveryLeader((leader, group) => {
+    // Until then, the commit index was reached in an earlier term or with other members.
+    if (leader.commitIndex < Math.max(leader.noopIndex, leader.membersIndex)) return true;
+    const hasEntries = ({ durableIndex, durableTerm }: Status): boolean =>
+      durableIndex >= leader.commitIndex && durableTerm >= leader.epoch;
+    return majorityAgrees(leader, group, hasEntries);
+  }),
+  'a majority refuses votes while a lease holds': forEveryLeader((leader, group) => {
+    if (leader.holdsLease !== true) return true;
+    const hasLaterLeader = group
+      .values()
+      .some(({ role, epoch }) => role === 'leader' && epoch > leader.epoch);
+    return !hasLaterLeader && majorityAgrees(leader, group, (voter) => voter.keepsLease === true);
+  }),
+  'no follower is ahead of its leader': forEveryPair((leader, other) => {
+    if (leader.role !== 'leader' || other.epoch > leader.epoch) return true;
+    // A new leader may not know yet that the entries before its no-op are committed.
+    return other.commitIndex <= Math.max(leader.commitIndex, leader.noopIndex - 1);
+  }),
+  'equal logs have equal members': forEveryPair(
+    (a, b) => a.lastIndex !== b.lastIndex || a.lastTerm !== b.lastTerm || equal(a.voters, b.voters),
   ),
-  'a majority has the committed entries on disk': ofLeaders(
-    (leader, _id, group) =>
-      leader.commitIndex < Math.max(leader.noopIndex, leader.membersIndex) ||
-      byMajority(
-        leader,
-        group,
-        (voter) => voter.durableIndex >= leader.commitIndex && voter.durableTerm >= leader.epoch,
-      ),
-  ),
-  'a majority refuses votes while a lease holds': ofLeaders(
-    (leader, _id, group) =>
-      leader.holdsLease !== true ||
-      (byMajority(leader, group, (voter) => voter.keepsLease === true) &&
-        [...group.values()].every(({ role, epoch }) => role !== 'leader' || epoch <= leader.epoch)),
-  ),
-  'no follower is ahead of its leader': ofPairs(
-    (leader, other) =>
-      leader.role !== 'leader' ||
-      other.epoch > leader.epoch ||
-      other.commitIndex <= Math.max(leader.commitIndex, leader.noopIndex - 1),
-  ),
-  'equal logs have equal members': ofPairs(
-    (one, other) =>
-      one.lastIndex !== other.lastIndex || one.lastTerm !== other.lastTerm || equal(one.voters, other.voters),
-  ),
-  'snapshots of one index are equal': ofPairs(
-    (one, other) =>
-      one.snapshotIndex !== other.snapshotIndex || one.snapshotChecksum === other.snapshotChecksum,
+  'snapshots of one index are equal': forEveryPair(
+    (a, b) => a.snapshotIndex !== b.snapshotIndex || a.snapshotChecksum === b.snapshotChecksum,
   ),
 };
 
@@ -106,7 +101,7 @@ const RULES: Readonly<Record<string, Rule>> = {
 export function raftInvariants(
   replicasOf: (status: NodeStatus) => readonly NodeStatus[] = (status) => [status],
 ): Record<string, Invariant> {
-  // One look gives the same statuses to every rule, so they are grouped once.
+  // The harness passes the same object of statuses to every rule, so the grouping is cached.
   let last: { readonly statuses: object; readonly groups: Group[] } | undefined;
   const groupsOf = (statuses: Parameters<Invariant>[0]): Group[] => {
     if (last?.statuses === statuses) return last.groups;

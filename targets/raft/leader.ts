@@ -6,23 +6,21 @@
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { batchOf } from '../lib/replicated-log/flow.ts';
-import { gatherer } from '../lib/replicated-log/pipeline.ts';
+import { coalesceCalls, createBatchTimer } from '../lib/replicated-log/pipeline.ts';
 import { Follower } from './follower.ts';
 import type { Entry } from './log.ts';
-import type { AppendReject, AppendReply, SnapshotReply } from './messages.ts';
+import { NO_CONFLICT_TERM, type AppendReject, type AppendReply, type SnapshotReply } from './messages.ts';
 import { Progress } from './progress.ts';
 import { mostVoters } from './rules.ts';
 import { SnapshotSender, type Chunk } from './snapshot-transfer.ts';
 
 /**
- * A leader steps down when no majority has answered for this many of the longest election timeouts. Safety
- * does not depend on it, because commitment and ReadIndex ask a majority each time. It only affects how soon
- * clients of a cut-off leader are refused. The value is generous, so that a short pause of the majority
- * causes no election.
+ * A leader steps down when no majority has answered for this many of the longest election timeouts. That only decides
+ * how soon its clients are rejected, so the value is generous: a short pause of the majority causes no election.
  */
-const QUORUM_SILENCE = 3;
-/** On a rare path, even a small snapshot travels in this many chunks. */
-const RARE_CHUNKS = 4;
+const STEP_DOWN_TIMEOUTS = 3;
+/** When `rarely` asks for short chunks, even a small snapshot is split into this many. */
+const SPLIT_CHUNKS = 4;
 
 export abstract class Leader extends Follower {
   /** The state of replication to each follower; empty unless this server leads. */
@@ -35,16 +33,19 @@ export abstract class Leader extends Follower {
    */
   protected round = 0;
   /** Start times of the last round that a majority answered, and of all later rounds. */
-  private starts: { readonly round: number; readonly at: number }[] = [];
+  private roundStarts: { readonly round: number; readonly at: number }[] = [];
   /** Index of the last entry on the leader's own disk. */
   private durableIndex = 0;
-  private replicationPlanned = false;
+  private readonly planReplication = coalesceCalls(() => {
+    for (const [peer, progress] of this.progress) this.replicate(peer, progress);
+  });
   /** Waits for more entries before it sends an incomplete batch (section 10.2.2). */
-  private readonly gather = gatherer(this.context.timers, this.options.gatherMs, () =>
-    this.planReplication(),
+  private readonly gather = createBatchTimer(
+    this.context.timers,
+    this.options.gatherMs,
+    this.planReplication,
   );
 
-  /** Called at each heartbeat interval of this leadership. */
   protected abstract leaderTicked(): void;
 
   /** Called when a follower's progress or the commit index changes. */
@@ -53,7 +54,7 @@ export abstract class Leader extends Follower {
   protected override leadershipGained(): void {
     this.progress = new Map();
     this.durableIndex = 0;
-    this.followMembers();
+    this.updateFollowers();
     this.noopIndex = this.append({ command: null });
     this.beginRound();
     this.armHeartbeat(this.term);
@@ -64,12 +65,12 @@ export abstract class Leader extends Follower {
   }
 
   /** Replicates to the members of the latest configuration only. */
-  private followMembers(): void {
+  private updateFollowers(): void {
     const { id } = this.context;
-    const fresh = (): Progress =>
+    const newProgress = (): Progress =>
       new Progress(this.log.lastIndex + 1, this.context.clock.monotonic(), this.options);
     const others = this.electorate.replicas.filter((replica) => replica !== id);
-    this.progress = new Map(others.map((peer) => [peer, this.progress.get(peer) ?? fresh()]));
+    this.progress = new Map(others.map((peer) => [peer, this.progress.get(peer) ?? newProgress()]));
   }
 
   private armHeartbeat(term: number): void {
@@ -99,7 +100,7 @@ export abstract class Leader extends Follower {
   }
 
   private hearsQuorum(): boolean {
-    const since = this.context.clock.monotonic() - QUORUM_SILENCE * this.options.electionTimeoutMs[1];
+    const since = this.context.clock.monotonic() - STEP_DOWN_TIMEOUTS * this.options.electionTimeoutMs[1];
     const heard = [...this.progress].filter(([, { heardAt }]) => heardAt >= since).map(([peer]) => peer);
     return this.electorate.hasQuorum(new Set([this.context.id, ...heard]));
   }
@@ -114,7 +115,7 @@ export abstract class Leader extends Follower {
     const { term } = this;
     always(this.role === 'leader', 'only a leader creates entries');
     this.storage.saveEntries(index, [{ term, ...content }]);
-    if (content.members !== undefined) this.followMembers();
+    if (content.members !== undefined) this.updateFollowers();
     this.context.failPoint('leader-appended');
     this.storage.whenDurable(() => {
       if (this.role !== 'leader' || this.term !== term) return;
@@ -126,30 +127,20 @@ export abstract class Leader extends Follower {
     return index;
   }
 
-  /** Replicates at the end of this iteration of the event loop, so that all entries appended in it share messages. */
-  private planReplication(): void {
-    if (this.replicationPlanned) return;
-    this.replicationPlanned = true;
-    queueMicrotask(() => {
-      this.replicationPlanned = false;
-      for (const [peer, progress] of this.progress) this.replicate(peer, progress);
-    });
-  }
-
-  /** Sends as many batches as the pipeline allows. */
   private replicate(peer: NodeId, progress: Progress): void {
     while (progress.mayAppend(this.log.lastIndex, this.context.clock.monotonic())) {
       if (this.log.termAt(progress.next - 1) === undefined) this.beginInstalling(peer, progress);
-      else if (
-        progress.next <= this.applied.index &&
-        rarely('send a snapshot in place of entries') &&
-        (this.storage.snapshot?.index === this.applied.index ||
-          this.takeSnapshot(this.options.snapshotTrailing))
-      )
-        this.beginInstalling(peer, progress, true);
+      else if (this.prepareNeedlessSnapshot(progress)) this.beginInstalling(peer, progress, true);
       else this.sendNext(peer, progress);
     }
     if (progress.gathers(this.log.lastIndex)) this.gather();
+  }
+
+  /** Now and then in the simulator, readies a snapshot for a follower that entries could serve. True if it did. */
+  private prepareNeedlessSnapshot(progress: Progress): boolean {
+    if (progress.next > this.applied.index || !rarely('send a snapshot in place of entries')) return false;
+    const isCurrent = this.storage.snapshot?.index === this.applied.index;
+    return isCurrent || this.takeSnapshot(this.options.snapshotTrailing);
   }
 
   /**
@@ -158,9 +149,10 @@ export abstract class Leader extends Follower {
    */
   protected beginRound(): void {
     this.round += 1;
-    this.starts.push({ round: this.round, at: this.context.clock.monotonic() });
+    this.roundStarts.push({ round: this.round, at: this.context.clock.monotonic() });
     const confirmed = this.confirmedRound();
-    if (this.starts[0].round < confirmed) this.starts = this.starts.filter(({ round }) => round >= confirmed);
+    if (this.roundStarts[0].round < confirmed)
+      this.roundStarts = this.roundStarts.filter(({ round }) => round >= confirmed);
     for (const [peer, progress] of this.progress) this.sendNext(peer, progress);
     this.leaderAdvanced();
   }
@@ -174,10 +166,10 @@ export abstract class Leader extends Follower {
       return;
     }
     const now = this.context.clock.monotonic();
-    const more = progress.mayAppend(this.log.lastIndex, now);
-    const count = more && rarely('send one entry alone') ? 1 : this.options.maxBatch;
-    const { entries, bytes } = batchOf(more ? this.log.slice(progress.next, count) : []);
-    if (more) progress.appended(entries.length, bytes, now);
+    const hasEntries = progress.mayAppend(this.log.lastIndex, now);
+    const count = hasEntries && rarely('send one entry alone') ? 1 : this.options.maxBatch;
+    const { entries, bytes } = batchOf(hasEntries ? this.log.slice(progress.next, count) : []);
+    if (hasEntries) progress.appended(entries.length, bytes, now);
     this.sendAppend(peer, previousIndex, previousTerm, entries);
   }
 
@@ -193,14 +185,12 @@ export abstract class Leader extends Follower {
   }
 
   protected onAppendReply(from: NodeId, reply: AppendReply): void {
-    const progress = this.answered(from, reply.term, reply.round);
+    const progress = this.recordAnswer(from, reply.term, reply.round);
     if (progress === undefined) return;
     progress.matched(reply.matchIndex);
-    always(
-      progress.installing !== null ||
-        (progress.match < progress.next && progress.next <= this.log.lastIndex + 1),
-      'the next entry for a follower is after its match, and in the log',
-    );
+    const isNextInRange = progress.match < progress.next && progress.next <= this.log.lastIndex + 1;
+    const isInstalling = progress.installing !== null;
+    always(isInstalling || isNextInRange, 'the next entry for a follower is after its match, and in the log');
     this.advanceCommitIndex();
     this.replicate(from, progress);
   }
@@ -210,24 +200,24 @@ export abstract class Leader extends Follower {
    * Otherwise it becomes the follower's first index of that term.
    */
   protected onAppendReject(from: NodeId, reject: AppendReject): void {
-    const progress = this.answered(from, reject.term, reject.round);
+    const progress = this.recordAnswer(from, reject.term, reject.round);
     if (progress === undefined) return;
     const { conflictIndex, conflictTerm } = reject;
-    const shared = conflictTerm === 0 ? undefined : this.log.lastIndexOfTerm(conflictTerm);
-    const hint = shared === undefined ? conflictIndex : shared + 1;
+    const lastOfTerm = conflictTerm === NO_CONFLICT_TERM ? undefined : this.log.lastIndexOfTerm(conflictTerm);
+    const hint = lastOfTerm === undefined ? conflictIndex : lastOfTerm + 1;
     if (progress.mismatched(reject.previousIndex, hint)) this.sendNext(from, progress);
     this.leaderAdvanced();
   }
 
   protected onSnapshotReply(from: NodeId, { term, snapshotIndex, offset }: SnapshotReply): void {
-    const progress = this.answered(from, term, 0);
+    const progress = this.recordAnswer(from, term, 0);
     if (progress?.installing?.snapshot.index !== snapshotIndex) return;
     for (const chunk of progress.installing.acknowledge(offset, this.context.clock.monotonic()))
       this.sendChunk(from, progress.installing, chunk);
   }
 
   /** Records an answer and returns the follower's progress. Undefined unless this server leads in the answer's term. */
-  private answered(from: NodeId, term: number, round: number): Progress | undefined {
+  private recordAnswer(from: NodeId, term: number, round: number): Progress | undefined {
     if (this.role !== 'leader' || term !== this.term) return undefined;
     always(round <= this.round, 'an answer names a round that has begun', { from, round });
     const progress = this.progress.get(from);
@@ -250,11 +240,11 @@ export abstract class Leader extends Follower {
     this.leaderAdvanced();
   }
 
-  /** For assertions: whether the followers that pass this test make a majority, with the leader if `isSelfIn`. */
-  protected majority(test: (progress: Progress) => boolean, isSelfIn = true): boolean {
+  /** For assertions: whether the followers that pass this test are a majority, with the leader if it counts. */
+  protected majority(test: (progress: Progress) => boolean, countsLeader = true): boolean {
     return mostVoters(this.log.members, (voter) => {
       const progress = this.progress.get(voter);
-      return progress === undefined ? voter === this.context.id && isSelfIn : test(progress);
+      return progress === undefined ? voter === this.context.id && countsLeader : test(progress);
     });
   }
 
@@ -276,7 +266,7 @@ export abstract class Leader extends Follower {
 
   /** Start time of a round that a majority answered, on the monotonic clock. -Infinity if unknown. */
   protected roundStarted(round: number): number {
-    return this.starts.find((start) => start.round === round)?.at ?? -Infinity;
+    return this.roundStarts.find((start) => start.round === round)?.at ?? -Infinity;
   }
 
   /** The last round that a majority answered. When that round began, no later leader had been elected. */
@@ -287,15 +277,12 @@ export abstract class Leader extends Follower {
     );
   }
 
-  /** Sends the latest snapshot to a follower that needs compacted entries. */
   private beginInstalling(peer: NodeId, progress: Progress, isSplit = rarely('send short chunks')): void {
     const { snapshot } = this.storage;
     if (snapshot === null)
       throw new Error(`the log begins after ${this.log.baseIndex}, but there is no snapshot`);
-    const size = Math.min(
-      this.options.snapshotChunk,
-      Math.ceil(snapshot.state.length / (isSplit ? RARE_CHUNKS : 1)),
-    );
+    const chunks = isSplit ? SPLIT_CHUNKS : 1;
+    const size = Math.min(this.options.snapshotChunk, Math.ceil(snapshot.state.length / chunks));
     progress.installing = new SnapshotSender(snapshot, size);
     this.context.log.info('snapshot-sent', { to: peer, index: snapshot.index });
     this.sendChunk(peer, progress.installing, progress.installing.probe(this.context.clock.monotonic()));

@@ -10,7 +10,6 @@ import type { Command } from '../lib/replicated-log/state-machine.ts';
 import type { Members } from './members.ts';
 
 export type Entry = {
-  /** The term of the leader that created it. */
   readonly term: number;
   /** Null in a leader's first entry, its no-op, and in an entry that changes the members. */
   readonly command: Command | null;
@@ -28,7 +27,6 @@ export class RaftLog {
   #baseTerm = 0;
   #entries: Entry[] = [];
   #baseMembers: MembershipEntry;
-  /** Entries after the base that change the members, in order. */
   #changes: MembershipEntry[] = [];
 
   /** @param members the cluster's first members */
@@ -50,7 +48,6 @@ export class RaftLog {
     return (this.#changes.findLast((change) => change.index <= index) ?? this.#baseMembers).members;
   }
 
-  /** Index of the last compacted entry; 0 if there is none. */
   get baseIndex(): number {
     return this.#baseIndex;
   }
@@ -59,12 +56,10 @@ export class RaftLog {
     return this.#baseTerm;
   }
 
-  /** Index of the last entry; 0 in an empty log. */
   get lastIndex(): number {
     return this.#baseIndex + this.#entries.length;
   }
 
-  /** Term of the last entry; 0 in an empty log. */
   get lastTerm(): number {
     return this.#entries.at(-1)?.term ?? this.#baseTerm;
   }
@@ -74,7 +69,6 @@ export class RaftLog {
     return index === this.#baseIndex ? this.#baseTerm : this.#entries[index - this.#baseIndex - 1]?.term;
   }
 
-  /** The entry at this index. Throws a RangeError if the log does not hold it. */
   entryAt(index: number): Entry {
     if (index <= this.#baseIndex || index > this.lastIndex) throw this.#noEntry(index);
     return this.#entries[index - this.#baseIndex - 1];
@@ -91,7 +85,6 @@ export class RaftLog {
     return new RangeError(`no entry ${index} in a log of ${this.#baseIndex + 1}..${this.lastIndex}`);
   }
 
-  /** Replaces everything from this index on with these entries. */
   write(from: number, entries: readonly Entry[]): void {
     if (from <= this.#baseIndex || from > this.lastIndex + 1) {
       throw new RangeError(

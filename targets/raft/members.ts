@@ -6,14 +6,12 @@
  * any number of servers can change: a first entry holds the old and the new voters, and decisions need a
  * majority of both; once it is committed, a second entry holds the new voters alone.
  *
- * Learners (section 4.2.1) receive the log and do not vote. So a new server catches up before its vote
- * counts.
+ * Learners (section 4.2.1) receive the log and do not vote. So a new server catches up before its vote counts.
  */
 import { type Json, isJsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeId } from '../../harness/node/program.ts';
 import { Configuration, reachedByQuorum } from '../lib/replicated-log/configuration.ts';
 
-/** The members that a log entry or a snapshot sets. */
 export type Members = {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
@@ -33,7 +31,6 @@ export function isMembers(value: Json | undefined): value is Members {
   );
 }
 
-/** A change that a client can request. */
 export type MembershipChange =
   /** Adds a learner. It becomes a voter when it has caught up, unless `learner` is true. */
   | { readonly add: NodeId; readonly learner: boolean }
@@ -41,14 +38,13 @@ export type MembershipChange =
   /** Replaces all voters, by joint consensus. */
   | { readonly voters: readonly NodeId[] };
 
-/** Parses a request. Throws a Refusal that describes the valid ones. */
-export function changeOf(body: Json, nodes: readonly NodeId[]): MembershipChange {
+export function parseChange(body: Json, nodes: readonly NodeId[]): MembershipChange {
   const { add, remove, voters, learner } = isJsonObject(body) ? body : {};
   const isNode = (value: Json | undefined): value is NodeId => nodes.some((node) => node === value);
   if (isNode(add)) return { add, learner: learner === true };
   if (isNode(remove)) return { remove };
-  if (Array.isArray(voters) && voters.length > 0 && voters.every(isNode))
-    return { voters: [...new Set(voters)] };
+  const isVoterList = Array.isArray(voters) && voters.length > 0 && voters.every(isNode);
+  if (isVoterList) return { voters: [...new Set(voters)] };
   throw new Refusal(
     'expected {"add":node}, {"add":node,"learner":true}, {"remove":node} or {"voters":[nodes]}, ' +
       `where each node is one of ${nodes.join(', ')}`,
@@ -59,12 +55,10 @@ export function changeOf(body: Json, nodes: readonly NodeId[]): MembershipChange
  * The members after the first step of this change; undefined if nothing changes. Throws a Refusal for an
  * impossible change.
  */
-export function changed(members: Members, change: MembershipChange): Members | undefined {
+export function applyChange(members: Members, change: MembershipChange): Members | undefined {
   const { voters, learners } = members;
   if ('voters' in change) {
-    const same =
-      change.voters.length === voters.length && change.voters.every((node) => voters.includes(node));
-    if (same) return undefined;
+    if (new Set(change.voters).symmetricDifference(new Set(voters)).size === 0) return undefined;
     return { voters: change.voters, learners: without(learners, change.voters), outgoing: voters };
   }
   if ('remove' in change) {
@@ -78,12 +72,11 @@ export function changed(members: Members, change: MembershipChange): Members | u
   return known ? undefined : { ...members, learners: [...learners, change.add] };
 }
 
-export function promoted(members: Members, node: NodeId): Members {
+export function promoteLearner(members: Members, node: NodeId): Members {
   return { ...members, voters: [...members.voters, node], learners: without(members.learners, [node]) };
 }
 
-/** The members after the second step of a joint consensus: the new voters alone. */
-export function settled(members: Members): Members {
+export function leaveJointConsensus(members: Members): Members {
   return { ...members, outgoing: [] };
 }
 
@@ -103,13 +96,11 @@ export class Electorate {
     this.#outgoing = members.outgoing.length === 0 ? undefined : new Configuration(members.outgoing);
   }
 
-  /** During a joint consensus, the old and the new voters. */
   get voters(): readonly NodeId[] {
     const { voters, outgoing } = this.members;
     return outgoing.length === 0 ? voters : [...new Set([...voters, ...outgoing])];
   }
 
-  /** All servers that receive the log: voters and learners. */
   get replicas(): readonly NodeId[] {
     return [...new Set([...this.voters, ...this.members.learners])];
   }

@@ -3,7 +3,7 @@
  * entry that set the members.
  */
 import type { Membership } from '../../harness/cluster/membership.ts';
-import { isJsonObject } from '../../harness/base/json.ts';
+import { isJsonObject, type JsonObject } from '../../harness/base/json.ts';
 import { isMembers } from './members.ts';
 
 const STATUS_MS = 500;
@@ -15,9 +15,9 @@ export const membership: Membership = {
     const reply = await cluster.call(node, '_/status', {}, STATUS_MS);
     if (reply.kind !== 'answer' || !isJsonObject(reply.body) || !isMembers(reply.body)) return undefined;
     const { voters, outgoing } = reply.body;
-    const { membersIndex, commitIndex } = reply.body as { membersIndex?: unknown; commitIndex?: unknown };
-    const epoch = Number(membersIndex);
-    return { members: voters, pending: outgoing.length > 0 || epoch > Number(commitIndex), epoch };
+    const status: JsonObject = reply.body;
+    const epoch = Number(status['membersIndex']);
+    return { members: voters, pending: outgoing.length > 0 || epoch > Number(status['commitIndex']), epoch };
   },
   async request(cluster, at, { change, node, inPlaceOf }) {
     const view = inPlaceOf === undefined ? undefined : await membership.view(cluster, at);

@@ -16,6 +16,9 @@ import { isCommand } from '../lib/replicated-log/state-machine.ts';
 import type { Entry } from './log.ts';
 import { isMembers } from './members.ts';
 
+/** The `conflictTerm` of a rejection by a follower whose log is too short. Real terms begin at 1. */
+export const NO_CONFLICT_TERM = 0;
+
 export const isEntries = list(isEntry);
 
 function isEntry(value: Json | undefined): value is Entry {
@@ -39,9 +42,7 @@ const MESSAGES = {
   },
   /** Answer to a VoteRequest. `term` is the voter's own term, or the requested one if it grants a pre-vote. */
   'vote-reply': { term: natural, preVote: flag, granted: flag },
-  /**
-   * AppendEntries (section 3.5); without entries it is a heartbeat. `round` numbers the rounds of section 6.4.
-   */
+  /** AppendEntries (section 3.5); without entries it is a heartbeat. `round` numbers the rounds of section 6.4. */
   'append-request': {
     term: natural,
     previousIndex: natural,
@@ -53,8 +54,8 @@ const MESSAGES = {
   /** The follower has the leader's log up to `matchIndex` on disk. */
   'append-reply': { term: natural, matchIndex: natural, round: natural },
   /**
-   * The consistency check failed. The reply has the hint described at the end of section 3.5: the follower's
-   * first index of the conflicting term; or, with `conflictTerm` 0, the first index that its log lacks.
+   * The consistency check failed. The reply has the hint from the end of section 3.5: the follower's first index of
+   * the conflicting term, or the first index that its log lacks.
    */
   'append-reject': {
     term: natural,

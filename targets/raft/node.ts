@@ -1,6 +1,4 @@
-/**
- * The Raft node as a program that a cluster can run. Broken variants use `raftProgram` with their own class.
- */
+/** The Raft node as a program that a cluster can run. Broken variants use `raftProgram` with their own class. */
 import type { NodeContext, NodeProgram, RequestHandler } from '../../harness/node/program.ts';
 import { storeHandlers } from '../lib/replicated-log/requests.ts';
 import { SessionStore } from '../lib/replicated-log/sessions.ts';
@@ -10,13 +8,11 @@ import type { RaftNodeClass } from './raft.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import { Storage } from './storage.ts';
 
-/** The key-value store on Raft. Broken variants extend it. */
 export class StoreNode extends Reconfiguration {
   protected override createMachine(): StateMachine {
     return new SessionStore(this.options.maxSessions, this.options.maxStoreBytes);
   }
 
-  /** The requests of the store, and those of Raft itself. */
   protected override clientHandlers(): Readonly<Record<string, RequestHandler>> {
     return {
       ...storeHandlers({

@@ -1,7 +1,4 @@
-/**
- * Options of a Raft node: those that all logs with a leader share, leases for reads, and a limit on a
- * leader's tenure.
- */
+/** Options of a Raft node. */
 import type { OptionRange } from '../../harness/run/target/search-options.ts';
 import {
   createOptionParser,
@@ -15,10 +12,7 @@ import { LOG_RANGES, LOG_OPTIONS } from '../lib/replicated-log/options.ts';
 
 const OPTIONS = {
   ...LOG_OPTIONS,
-  /**
-   * True: a leader with a lease answers reads without asking a majority (section 6.4.1). That relies on
-   * clocks.
-   */
+  /** True: a leader with a lease answers reads without asking a majority (section 6.4.1). That relies on clocks. */
   leaseReads: option(flag, false),
   /** A leader hands over to another voter after this long. 0 means never. */
   tenureMs: option(natural, 0),
@@ -28,7 +22,7 @@ export type RaftOptions = OptionValues<typeof OPTIONS>;
 
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/** The ranges that suit any service on Raft. Whether it copes with few sessions or short tenures is its own matter. */
+/** The ranges that suit any service on Raft. Not every service copes with few sessions or short tenures. */
 const RANGES: Readonly<Partial<Record<keyof RaftOptions, OptionRange>>> = {
   ...LOG_RANGES,
   maxInflight: { least: 1, most: 8 },

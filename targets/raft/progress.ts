@@ -8,6 +8,8 @@ import type { LogOptions } from '../lib/replicated-log/options.ts';
 import { mayFollow, type Pipeline } from '../lib/replicated-log/pipeline.ts';
 import type { SnapshotSender } from './snapshot-transfer.ts';
 
+type BatchLimits = Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>;
+
 export class Progress {
   /** matchIndex: the follower has the leader's log up to here on disk. */
   match = 0;
@@ -15,11 +17,9 @@ export class Progress {
   next: number;
   /** The latest round of messages that the follower answered (section 6.4). */
   round = 0;
-  /** When the follower last answered, on the monotonic clock. */
   heardAt: number;
-  /** The snapshot being sent. */
   installing: SnapshotSender | null = null;
-  readonly #limits: Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>;
+  readonly #limits: BatchLimits;
   #probing = true;
   #inflight = 0;
   /** The last index and the size of each batch that the follower has not acknowledged. */
@@ -27,20 +27,20 @@ export class Progress {
   #sentAt = 0;
   #heardSinceTick = false;
 
-  constructor(next: number, now: number, limits: Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>) {
+  constructor(next: number, now: number, limits: BatchLimits) {
     this.next = next;
     this.heardAt = now;
     this.#limits = limits;
   }
 
-  /** True if entries can be sent now. `lastIndex` is the end of the leader's log. */
   mayAppend(lastIndex: number, now: number): boolean {
     return this.#replicates && mayFollow(this.#pipeline(lastIndex), this.#limits, now);
   }
 
   /** True if an incomplete batch waits for more entries, and can be sent after `gatherMs` even without an answer. */
   gathers(lastIndex: number): boolean {
-    return this.#replicates && mayFollow(this.#pipeline(lastIndex), this.#limits, Infinity);
+    const afterGathering = Infinity;
+    return this.#replicates && mayFollow(this.#pipeline(lastIndex), this.#limits, afterGathering);
   }
 
   get #replicates(): boolean {
@@ -72,9 +72,10 @@ export class Progress {
     this.match = Math.max(this.match, index);
     while (this.#batches.length > 0 && this.#batches[0].last <= this.match) this.#batches.shift();
     if (this.installing !== null && this.match < this.installing.snapshot.index) return;
-    if (this.installing !== null || this.#probing) this.next = this.match + 1;
-    this.next = Math.max(this.next, this.match + 1);
-    this.#inflight = this.match + 1 === this.next ? 0 : Math.max(0, this.#inflight - 1);
+    // While replicating, `next` is ahead of the answers and must stay there.
+    this.next = this.#replicates ? Math.max(this.next, this.match + 1) : this.match + 1;
+    const isAllAnswered = this.next === this.match + 1;
+    this.#inflight = isAllAnswered ? 0 : Math.max(0, this.#inflight - 1);
     this.#probing = false;
     this.installing = null;
   }
@@ -89,10 +90,7 @@ export class Progress {
     return !late;
   }
 
-  /**
-   * Call this at each heartbeat. If the follower was silent since the last one, unanswered batches count as
-   * lost.
-   */
+  /** Call this at each heartbeat. If the follower was silent since the last one, unanswered batches count as lost. */
   tick(): void {
     if (!this.#heardSinceTick) this.#probe(this.#probing ? this.next : this.match + 1);
     this.#heardSinceTick = false;

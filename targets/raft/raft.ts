@@ -23,18 +23,18 @@ interface Transfer {
 }
 
 /**
- * A server hands over on a rare path only for this long after its start. Services give their clients new time-outs with
- * each leader, so a search could see no session expire if leaders changed for ever.
+ * `rarely` forces a leadership transfer only for this long after a server's start. Services restart their clients'
+ * timeouts with each new leader, so no session would ever expire in a search if leaders kept changing.
  */
-const RESTLESS_MS = 4000;
+const RARE_TRANSFERS_MS = 4000;
+/** A follower is fit to take over if it has answered one of the last rounds. */
+const SUCCESSOR_LAG_ROUNDS = 2;
 
 export abstract class RaftNode extends Reads {
-  /** Clients that wait for a command to be applied, by log index. */
   private readonly proposals = new Map<number, Waiting>();
   private readonly backlog = new Backlog();
   private transfer: Transfer | null = null;
-  /** The last term in which this server asked a successor to start an election. */
-  private lastTransfer = 0;
+  private lastTransferTerm = 0;
   /** When this server started, and when it was last elected or tried to hand over, on the monotonic clock. */
   private readonly startedAt = this.context.clock.monotonic();
   private tenureBegan = 0;
@@ -53,7 +53,6 @@ export abstract class RaftNode extends Reads {
     this.startElectionTimer();
   }
 
-  /** The requests that clients can send. */
   protected abstract clientHandlers(): Readonly<Record<string, RequestHandler>>;
 
   private receive(from: NodeId, message: Json): void {
@@ -66,14 +65,12 @@ export abstract class RaftNode extends Reads {
     const { term, vote, commitIndex } = this;
     const { lastIndex } = this.log;
     this.dispatch(from, message);
-    always(
-      message.term >= term ||
-        (this.term === term &&
-          this.vote === vote &&
-          this.commitIndex === commitIndex &&
-          this.log.lastIndex === lastIndex),
-      'a message of an earlier term changes nothing',
-    );
+    const isUnchanged =
+      this.term === term &&
+      this.vote === vote &&
+      this.commitIndex === commitIndex &&
+      this.log.lastIndex === lastIndex;
+    always(message.term >= term || isUnchanged, 'a message of an earlier term changes nothing');
     always(this.commitIndex >= commitIndex, 'the commit index never falls');
     this.checkState();
   }
@@ -118,8 +115,8 @@ export abstract class RaftNode extends Reads {
   }
 
   /**
-   * Like `propose`, for a command that the service needs for its own progress. Clients could take all the room for
-   * ever, so only the limit on bytes applies. The caller must not repeat the command without end while it waits.
+   * Like `propose`, for a command that the service needs for its own progress. Only the limit on bytes applies, because
+   * clients could otherwise starve the service. The caller must limit its own retries while the command waits.
    */
   protected proposeOwn(command: Command): Promise<Outcome> {
     this.requireLeadership();
@@ -132,10 +129,8 @@ export abstract class RaftNode extends Reads {
   }
 
   protected override entryApplied(index: number, outcome: Outcome): void {
-    always(
-      !this.proposals.has(index) || (this.role === 'leader' && this.applied.term === this.term),
-      'a client gets the outcome of its own command',
-    );
+    const isOwnEntry = this.role === 'leader' && this.applied.term === this.term;
+    always(!this.proposals.has(index) || isOwnEntry, 'a client gets the outcome of its own command');
     this.proposals.get(index)?.resolve(outcome);
     this.proposals.delete(index);
   }
@@ -155,10 +150,13 @@ export abstract class RaftNode extends Reads {
     const { id, clock, random } = this.context;
     const { tenureMs } = this.options;
     const now = clock.monotonic();
-    const isOver = tenureMs > 0 && now - this.tenureBegan >= tenureMs;
-    if (!isOver && !(now - this.startedAt < RESTLESS_MS && rarely('hand over leadership'))) return;
+    const isTenureOver = tenureMs > 0 && now - this.tenureBegan >= tenureMs;
+    const isYoung = now - this.startedAt < RARE_TRANSFERS_MS;
+    const shouldTransfer = isTenureOver || (isYoung && rarely('hand over leadership'));
+    if (!shouldTransfer) return;
     const others = this.log.members.voters.filter((voter) => voter !== id);
-    const answering = others.filter((voter) => (this.progress.get(voter)?.round ?? 0) >= this.round - 2);
+    const recentRound = this.round - SUCCESSOR_LAG_ROUNDS;
+    const answering = others.filter((voter) => (this.progress.get(voter)?.round ?? 0) >= recentRound);
     if (this.transfer !== null || answering.length === 0) return;
     this.tenureBegan = now;
     // If the successor does not take over, this server goes on leading.
@@ -210,13 +208,13 @@ export abstract class RaftNode extends Reads {
     const { to } = this.transfer;
     if (this.progress.get(to)?.match !== this.log.lastIndex) return;
     this.transfer.asked = true;
-    this.lastTransfer = this.term;
+    this.lastTransferTerm = this.term;
     this.context.log.info('transfer', { to, term: this.term });
     this.send(to, { type: 'timeout-now', term: this.term });
   }
 
   protected override get gaveUpLease(): boolean {
-    return this.lastTransfer === this.term;
+    return this.lastTransferTerm === this.term;
   }
 }
 

@@ -8,10 +8,7 @@ import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
 import type { Outcome, Query } from '../lib/replicated-log/state-machine.ts';
 import { Leader } from './leader.ts';
 
-/**
- * The lease lasts this share of the shortest election timeout. The rest allows for clocks with different
- * rates.
- */
+/** The lease lasts this share of the shortest election timeout. The rest allows for clocks with different rates. */
 const LEASE_SHARE = 0.9;
 
 export abstract class Reads extends Leader {
@@ -21,7 +18,6 @@ export abstract class Reads extends Leader {
     if (this.role !== 'leader') throw this.notLeader();
   }
 
-  /** The refusal for a client that should ask the leader. */
   protected notLeader(): Refusal {
     return new Refusal('not-leader', this.leader === null ? {} : { leader: this.leader });
   }
@@ -33,17 +29,15 @@ export abstract class Reads extends Leader {
   protected read(query: Query): Promise<Outcome> {
     this.requireLeadership();
     if (this.holdsLease()) {
-      this.checkCurrent();
+      this.assertCurrentLeader();
       return Promise.resolve(this.machine.read(query));
     }
     const roundBefore = this.round;
     return new Promise((answer, reject) => {
       const resolve = (outcome: Outcome): void => {
-        this.checkCurrent();
-        always(
-          this.majority(({ round }) => round > roundBefore),
-          'a majority confirms the leader after a read arrives',
-        );
+        this.assertCurrentLeader();
+        const isConfirmed = this.majority(({ round }) => round > roundBefore);
+        always(isConfirmed, 'a majority confirms the leader after a read arrives');
         answer(outcome);
       };
       this.reads.add({ query, index: this.readIndex(), round: this.round + 1, resolve, reject });
@@ -51,11 +45,9 @@ export abstract class Reads extends Leader {
     });
   }
 
-  private checkCurrent(): void {
-    always(
-      this.role === 'leader' && this.applied.term === this.term,
-      'a read is answered by a leader that has applied an entry of its term',
-    );
+  private assertCurrentLeader(): void {
+    const isCurrent = this.role === 'leader' && this.applied.term === this.term;
+    always(isCurrent, 'a read is answered by a leader that has applied an entry of its term');
   }
 
   /**

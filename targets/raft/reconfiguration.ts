@@ -1,29 +1,23 @@
 /**
- * Membership changes (chapter 4), carried out by the leader: one server at a time, or any number by joint
- * consensus. A new voter is a learner until it has caught up (section 4.2.1). A leader that is no longer a
- * voter steps down when that change is committed (section 4.2.2). A new leader completes a joint consensus
- * that its predecessor started.
+ * Membership changes (chapter 4), carried out by the leader: one server at a time, or any number by joint consensus. A
+ * new voter is a learner until it has caught up (section 4.2.1). A leader that is no longer a voter steps down when
+ * that change is committed (section 4.2.2). A new leader completes a joint consensus that its predecessor started.
  */
 import { always, rarely } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId } from '../../harness/node/program.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Outcome } from '../lib/replicated-log/state-machine.ts';
-import { changed, changeOf, promoted, settled, type Members } from './members.ts';
+import { applyChange, parseChange, promoteLearner, leaveJointConsensus, type Members } from './members.ts';
 import { RaftNode } from './raft.ts';
 import { checkChange } from './rules.ts';
 
-/**
- * The leader gives up on a learner that has not caught up after this many of the longest election timeouts.
- * The server then stays a learner.
- */
-const PATIENCE = 20;
+/** A server that has not caught up after this many of the longest election timeouts stays a learner. */
+const CATCH_UP_TIMEOUTS = 20;
 
-/** The change that a client requested from this leader. */
 interface Change extends Waiting {
   /** The learner that will become a voter. */
   readonly promote: NodeId | null;
-  /** When to give up, on the monotonic clock. */
   readonly deadline: number;
   /** The current round of catching up: the index to reach, and when the round began. */
   round: { readonly target: number; readonly since: number };
@@ -32,20 +26,20 @@ interface Change extends Waiting {
 export abstract class Reconfiguration extends RaftNode {
   private change: Change | null = null;
 
-  /** Carries out a client's request. Resolves with the members when the change is committed. */
   protected changeMembers(body: Json): Promise<Outcome> {
     this.requireLeadership();
     const { id, peers, clock } = this.context;
-    const change = changeOf(body, [id, ...peers].toSorted());
+    const change = parseChange(body, [id, ...peers].toSorted());
     if (this.change !== null || !this.mayChangeMembers())
       throw new Refusal('a change of membership is under way, or this leader has not yet committed anything');
-    const next = changed(this.log.members, change);
-    const promote = 'add' in change && !change.learner && this.isNoVoter(change.add) ? change.add : null;
-    if (next === undefined && promote === null) return Promise.resolve(this.toldMembers());
+    const next = applyChange(this.log.members, change);
+    const addsVoter = 'add' in change && !change.learner && !this.isVoter(change.add);
+    const promote = addsVoter ? change.add : null;
+    if (next === undefined && promote === null) return Promise.resolve(this.membersOutcome());
     if (next !== undefined) this.beginChange(next);
     const since = clock.monotonic();
     return new Promise((resolve, reject) => {
-      const deadline = since + PATIENCE * this.options.electionTimeoutMs[1];
+      const deadline = since + CATCH_UP_TIMEOUTS * this.options.electionTimeoutMs[1];
       const round = { target: this.log.lastIndex, since };
       this.change = { promote, deadline, round, resolve, reject };
       this.leaderAdvanced();
@@ -62,10 +56,10 @@ export abstract class Reconfiguration extends RaftNode {
     return this.log.membersIndex <= this.commitIndex && this.noopIndex <= this.commitIndex;
   }
 
-  /** Joint consensus is right for any change, also for that of one server. */
+  /** Joint consensus is correct for any change, so the simulator sometimes uses it for a single server too. */
   private beginChange(next: Members): void {
     const isJoint = rarely('change one server by joint consensus');
-    const joint = isJoint ? changed(this.log.members, { voters: next.voters }) : undefined;
+    const joint = isJoint ? applyChange(this.log.members, { voters: next.voters }) : undefined;
     this.appendMembers(joint ?? next);
   }
 
@@ -78,11 +72,11 @@ export abstract class Reconfiguration extends RaftNode {
     this.append({ command: null, members });
   }
 
-  private isNoVoter(node: NodeId): boolean {
-    return !this.log.members.voters.includes(node);
+  private isVoter(node: NodeId): boolean {
+    return this.log.members.voters.includes(node);
   }
 
-  private toldMembers(): Outcome {
+  private membersOutcome(): Outcome {
     return { ok: true, value: this.log.members };
   }
 
@@ -96,17 +90,17 @@ export abstract class Reconfiguration extends RaftNode {
     if (this.role !== 'leader' || !this.mayChangeMembers()) return;
     const { members } = this.log;
     if (members.outgoing.length > 0) {
-      this.appendMembers(settled(members));
+      this.appendMembers(leaveJointConsensus(members));
       return;
     }
     const promote = this.change?.promote ?? null;
-    if (promote !== null && this.isNoVoter(promote)) {
-      if (this.hasCaughtUp(promote)) this.beginChange(promoted(members, promote));
+    if (promote !== null && !this.isVoter(promote)) {
+      if (this.hasCaughtUp(promote)) this.beginChange(promoteLearner(members, promote));
       return;
     }
-    this.change?.resolve(this.toldMembers());
+    this.change?.resolve(this.membersOutcome());
     this.change = null;
-    if (this.isNoVoter(this.context.id)) {
+    if (!this.isVoter(this.context.id)) {
       this.context.log.info('left', { term: this.term });
       this.becomeFollower(this.term, null);
     }
@@ -120,9 +114,9 @@ export abstract class Reconfiguration extends RaftNode {
     const { change } = this;
     if (change === null || (this.progress.get(learner)?.match ?? 0) < change.round.target) return false;
     const now = this.context.clock.monotonic();
-    const quick = now - change.round.since < this.options.electionTimeoutMs[0];
+    const wasQuick = now - change.round.since < this.options.electionTimeoutMs[0];
     change.round = { target: this.log.lastIndex, since: now };
-    return quick;
+    return wasQuick;
   }
 
   protected override leaderTicked(): void {

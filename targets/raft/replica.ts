@@ -27,7 +27,7 @@ import type { Snapshot, Storage } from './storage.ts';
 /** A pre-candidate asks whether it could win an election (section 9.6). */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
-/** An early compaction waits for some entries, and for more if the state is large. It would slow a search down. */
+/** `rarely` forces a compaction only after this many entries, or more if the state is large, to keep searches fast. */
 const EARLY_SNAPSHOT = { entries: 8, charactersPerEntry: 1024 };
 
 export abstract class Replica {
@@ -42,15 +42,13 @@ export abstract class Replica {
   /** votedFor: the candidate that got this server's vote in the current term; durable. */
   protected vote: NodeId | null;
   protected role: Role = 'follower';
-  /** The leader of the current term, if known. */
   protected leader: NodeId | null = null;
-  /** Index of the last entry known to be committed. */
   protected commitIndex = 0;
   /** lastApplied: the last entry applied to the state machine, and its term. */
   protected applied: { readonly index: number; readonly term: number } = { index: 0, term: 0 };
   #electorate: Electorate;
-  /** The snapshot that `status` has seen last, and its checksum. */
-  #summed: { readonly snapshot: Snapshot | null; readonly checksum: number } = {
+  /** A cache for `status`. */
+  #checksummed: { readonly snapshot: Snapshot | null; readonly checksum: number } = {
     snapshot: null,
     checksum: 0,
   };
@@ -69,7 +67,6 @@ export abstract class Replica {
   /** The state machine that the log replicates. Called in the constructor, so it can use only `options`. */
   protected abstract createMachine(): StateMachine;
 
-  /** Voters and learners, by the latest log entry that sets them. */
   protected get electorate(): Electorate {
     const { members } = this.log;
     if (this.#electorate.members !== members) this.#electorate = new Electorate(members);
@@ -79,7 +76,6 @@ export abstract class Replica {
   /** Called when this server stops leading. Clients that wait for the leader must get an answer. */
   protected abstract leadershipLost(): void;
 
-  /** Called after each applied entry. */
   protected abstract entryApplied(index: number, outcome: Outcome): void;
 
   /** Sends immediately. Use it only for messages that do not depend on an unfinished write. */
@@ -106,7 +102,6 @@ export abstract class Replica {
     this.storage.saveHardState({ term: this.term, vote: this.vote });
   }
 
-  /** Becomes a follower in this term or a later one. */
   protected becomeFollower(term: number, leader: NodeId | null): void {
     const before = this.role;
     this.role = 'follower';
@@ -117,7 +112,6 @@ export abstract class Replica {
     if (before === 'leader') this.leadershipLost();
   }
 
-  /** Moves the commit index to `index` and applies the entries up to it, in order. */
   protected commitTo(index: number): void {
     this.commitIndex = Math.max(this.commitIndex, index);
     while (this.applied.index < this.commitIndex) {
@@ -136,7 +130,6 @@ export abstract class Replica {
     return this.machine.apply(index, command);
   }
 
-  /** Compacts a long log (chapter 5). Each server does so by itself, from its applied state. */
   private takeSnapshotIfDue(): void {
     const { index } = this.applied;
     const { log, machine, storage } = this;
@@ -146,11 +139,14 @@ export abstract class Replica {
       storage.snapshot,
       this.options,
     );
-    const unsaved = index - (storage.snapshot?.index ?? 0);
-    const least =
-      EARLY_SNAPSHOT.entries + (storage.snapshot?.state.length ?? 0) / EARLY_SNAPSHOT.charactersPerEntry;
-    if (base !== undefined) this.takeSnapshot(index - base);
-    else if (unsaved >= least && rarely('compact the whole log early')) this.takeSnapshot(0);
+    if (base !== undefined) {
+      this.takeSnapshot(index - base);
+      return;
+    }
+    const newEntries = index - (storage.snapshot?.index ?? 0);
+    const stateLength = storage.snapshot?.state.length ?? 0;
+    const mayBeEarly = newEntries >= EARLY_SNAPSHOT.entries + stateLength / EARLY_SNAPSHOT.charactersPerEntry;
+    if (mayBeEarly && rarely('compact the whole log early')) this.takeSnapshot(0);
   }
 
   /** The state for a snapshot, or undefined if there can be none now. */
@@ -158,14 +154,14 @@ export abstract class Replica {
     return this.machine.save();
   }
 
-  /** Returns whether it took one. @param trailing how many applied entries stay in the log */
+  /** Takes a snapshot, and keeps `trailing` applied entries in the log. Returns false if the state cannot be saved. */
   protected takeSnapshot(trailing: number): boolean {
     const { index, term } = this.applied;
     const state = this.saveMachine();
     if (state === undefined) return false;
     this.storage.saveSnapshot({ index, term, members: this.log.membersAt(index), state }, trailing);
     this.context.log.info('snapshot-taken', { index, term });
-    // Whatever a snapshot lacks then shows without a restart.
+    // Restoring the snapshot at once reveals anything that it lacks, without waiting for a restart.
     if (this.role === 'leader' || !rarely('go on from the snapshot')) return true;
     this.restoreSnapshot();
     always(this.machine.save() === state, 'a restored state equals the saved one');
@@ -185,10 +181,8 @@ export abstract class Replica {
   /** Asserts what holds between any two events. */
   protected checkState(): void {
     const { log, storage, applied, term } = this;
-    always(
-      storage.hardState.term === term && storage.hardState.vote === this.vote,
-      'term and vote are recorded',
-    );
+    const isRecorded = storage.hardState.term === term && storage.hardState.vote === this.vote;
+    always(isRecorded, 'term and vote are recorded');
     always(log.lastTerm <= term, 'no entry is from a later term than the current one');
     always(applied.index === this.commitIndex, 'exactly the committed entries are applied');
     always(log.termAt(applied.index) === applied.term, 'the last applied entry stays in the log');
@@ -196,11 +190,10 @@ export abstract class Replica {
     always(this.role !== 'leader' || log.lastTerm === term, "a leader's log ends in its own term");
   }
 
-  /** The answer to `_/status`. */
   status(): NodeStatus & { readonly [field: string]: Json } {
     const { snapshot, durable } = this.storage;
-    if (this.#summed.snapshot !== snapshot)
-      this.#summed = { snapshot, checksum: fnv1a(snapshot?.state ?? '') };
+    if (this.#checksummed.snapshot !== snapshot)
+      this.#checksummed = { snapshot, checksum: fnv1a(snapshot?.state ?? '') };
     const { voters, learners, outgoing } = this.log.members;
     return {
       role: this.role,
@@ -214,7 +207,7 @@ export abstract class Replica {
       durableIndex: durable.lastIndex,
       durableTerm: durable.lastTerm,
       snapshotIndex: snapshot?.index ?? 0,
-      snapshotChecksum: this.#summed.checksum,
+      snapshotChecksum: this.#checksummed.checksum,
       voters,
       learners,
       outgoing,

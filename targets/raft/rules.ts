@@ -1,6 +1,6 @@
 /**
- * Raft's rules as assertions, where they need more than a line. They count and compare by themselves, and share no code
- * with the protocol, so that one mistake cannot fool both. invariants.ts has the rules that no single server can check.
+ * The longer assertions about a single Raft server. They share no code with the protocol, so that one bug cannot affect
+ * both. invariants.ts has the rules that concern several servers.
  */
 import { always } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -10,8 +10,8 @@ import type { Storage } from './storage.ts';
 
 /** Whether more than half of the voters agree. During a joint consensus, more than half of the old ones must too. */
 export function mostVoters({ voters, outgoing }: Members, agrees: (voter: NodeId) => boolean): boolean {
-  const most = (nodes: readonly NodeId[]): boolean => 2 * nodes.filter(agrees).length > nodes.length;
-  return most(voters) && (outgoing.length === 0 || most(outgoing));
+  const isMajority = (nodes: readonly NodeId[]): boolean => 2 * nodes.filter(agrees).length > nodes.length;
+  return isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing));
 }
 
 /** A message must promise only what the sender's disk holds, and show the sender's log as it is. */
@@ -50,13 +50,14 @@ export function checkOutgoing(from: NodeId, to: NodeId, message: Message, { dura
 /** Every majority of the new members must overlap every majority of the old ones (sections 4.1 and 4.3). */
 export function checkChange(before: Members, after: Members): void {
   const distance = (a: readonly NodeId[], b: readonly NodeId[]): number =>
-    [...a, ...b].filter((node) => a.includes(node) !== b.includes(node)).length;
+    new Set(a).symmetricDifference(new Set(b)).size;
   const wasJoint = before.outgoing.length > 0;
-  const overlaps =
-    after.outgoing.length > 0
-      ? !wasJoint && distance(before.voters, after.outgoing) === 0
-      : distance(before.voters, after.voters) <= (wasJoint ? 0 : 1);
+  const isJoint = after.outgoing.length > 0;
+  const entersJoint = isJoint && !wasJoint && distance(before.voters, after.outgoing) === 0;
+  const leavesJoint = !isJoint && wasJoint && distance(before.voters, after.voters) === 0;
+  const changesOne = !isJoint && !wasJoint && distance(before.voters, after.voters) <= 1;
+  const overlaps = entersJoint || leavesJoint || changesOne;
   always(overlaps, 'the majorities of old and new members overlap', { before, after });
-  const all = [...after.voters, ...after.learners];
-  always(new Set(all).size === all.length, 'no member is listed twice', after);
+  const members = [...after.voters, ...after.learners];
+  always(new Set(members).size === members.length, 'no member is listed twice', after);
 }

@@ -1,7 +1,6 @@
 /**
- * Both ends of a snapshot's way from a leader to a follower. Several chunks are in flight at once. With a round trip
- * for each, a follower on a slow link needs the next snapshot by the time it has this one, and nothing is committed
- * for as long as the majority depends on it.
+ * Sends a snapshot from a leader to a follower, with several chunks in flight at once. With a round trip for each
+ * chunk, a follower on a slow link would need the next snapshot by the time it had this one.
  */
 import { INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
 import type { SnapshotChunk } from './messages.ts';
@@ -22,7 +21,6 @@ export class SnapshotSender {
   #acknowledged = 0;
   #sent = 0;
 
-  /** @param size characters in a chunk */
   constructor(snapshot: Snapshot, size: number) {
     this.snapshot = snapshot;
     this.#size = size;
@@ -68,7 +66,6 @@ export class SnapshotReceiver {
     this.id = id;
   }
 
-  /** Returns true if the text is complete. */
   add(chunk: Chunk): boolean {
     if (chunk.offset >= this.text.length) this.#early.set(chunk.offset, chunk);
     for (;;) {

@@ -1,10 +1,9 @@
 /**
  * A Raft node's files: term, vote, log, and latest snapshot (figure 3.1, "persistent state on all servers").
  *
- * Changes take effect in memory at once, and the journal writes them in the background
- * (lib/storage/journal.ts). A journal record is one of three: a hard state (term and vote); a base, after
- * which the log starts empty; or entries with the index of the first, which replace everything in the log
- * from there on.
+ * Changes take effect in memory at once, and the journal writes them in the background (lib/storage/journal.ts). A
+ * journal record is one of three: a hard state (term and vote); a base, after which the log starts empty; or entries
+ * with the index of the first, which replace everything in the log from there on.
  */
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
@@ -19,7 +18,6 @@ export const LOG_FILE = 'raft.log';
 export const SNAPSHOT_FILE = 'raft.snapshot';
 const FILES = { log: LOG_FILE, snapshot: SNAPSHOT_FILE };
 
-/** The latest term that a node has seen, and its vote in that term. */
 export type HardState = { readonly term: number; readonly vote: NodeId | null };
 
 /** The state machine's state after the entry at `index`, which has this term. */
@@ -35,7 +33,6 @@ type Durable = HardState & { readonly lastIndex: number; readonly lastTerm: numb
 
 export class Storage {
   readonly log: RaftLog;
-  /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
   readonly #journal: SnapshotJournal;
   #hardState: HardState = { term: 0, vote: null };
@@ -47,7 +44,7 @@ export class Storage {
     this.log = new RaftLog(firstMembers);
     this.tornBytes = contents.tornBytes;
     for (const record of contents.records) this.#replay(record);
-    this.#snapshot = contents.snapshot === null ? null : snapshotOf(contents.snapshot);
+    this.#snapshot = contents.snapshot === null ? null : parseSnapshot(contents.snapshot);
     this.#reconcileWithSnapshot();
     this.#durable = this.#current();
   }
@@ -77,16 +74,13 @@ export class Storage {
 
   saveHardState(hardState: HardState): void {
     const { term, vote } = this.#hardState;
-    always(
-      hardState.term > term || (hardState.term === term && (vote === null || vote === hardState.vote)),
-      'terms grow, and each has one vote',
-    );
+    const keepsVote = hardState.term === term && (vote === null || vote === hardState.vote);
+    always(hardState.term > term || keepsVote, 'terms grow, and each has one vote');
     this.#hardState = hardState;
     this.#journal.record(hardStateRecord(hardState));
     this.#noteWhenDurable();
   }
 
-  /** Replaces everything in the log from this index on. */
   saveEntries(from: number, entries: readonly Entry[]): void {
     sometimes(from <= this.log.lastIndex, 'a follower replaces conflicting entries');
     this.log.write(from, entries);
@@ -116,12 +110,10 @@ export class Storage {
     this.#journal.whenDurable(() => (this.#durable = current));
   }
 
-  /** Calls `run` once everything recorded so far is durable: immediately if it is already. */
   whenDurable(run: () => void): void {
     this.#journal.whenDurable(run);
   }
 
-  /** The records of a new journal with the current state. */
   *#image(): Iterable<Json> {
     const { baseIndex, baseTerm } = this.log;
     yield hardStateRecord(this.#hardState);
@@ -157,7 +149,7 @@ export class Storage {
     if (snapshot === null) return;
     if (log.termAt(snapshot.index) !== snapshot.term)
       log.reset(snapshot.index, snapshot.term, snapshot.members);
-    // A snapshot reaches the disk before the record of the term in which it came. No vote in that term has left then.
+    // A crash can leave a snapshot on disk without the record of its term. No vote in that term has been sent then.
     if (snapshot.term > this.#hardState.term) this.#hardState = { term: snapshot.term, vote: null };
   }
 }
@@ -170,7 +162,7 @@ function entriesRecord(from: number, entries: readonly Entry[]): JsonObject {
   return { type: 'entries', from, entries };
 }
 
-function snapshotOf(record: Json): Snapshot {
+function parseSnapshot(record: Json): Snapshot {
   const { index, term, state, members } = isJsonObject(record) ? record : {};
   const numbered = typeof index === 'number' && typeof term === 'number';
   if (!numbered || typeof state !== 'string' || !isMembers(members)) {

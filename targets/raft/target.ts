@@ -1,6 +1,4 @@
-/**
- * Raft as a target: a linearizable key-value store on five replicas, and its broken variants.
- */
+/** Raft as a target: a linearizable key-value store on five replicas, and its broken variants. */
 import { agreement } from '../../checkers/replication/agreement.ts';
 import { electionSafety } from '../../checkers/replication/election-safety.ts';
 import { progress } from '../../checkers/replication/progress.ts';

@@ -1,6 +1,4 @@
-/**
- * The node program of redlock: independent lock servers, and the resource.
- */
+/** The node program of redlock: independent lock servers, and the resource. */
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { lockProgram } from '../lib/guarded-resource/program.ts';
 import { RedlockServer } from './server.ts';

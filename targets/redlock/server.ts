@@ -9,18 +9,17 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
 import { acquireRequest, LockServer } from '../lib/guarded-resource/lock-server.ts';
 import { keyOf, numberOf } from '../lib/requests.ts';
-import { checked } from '../lib/storage/durable-state.ts';
+import { assertDurable } from '../lib/storage/durable-state.ts';
 
 export class RedlockServer extends LockServer {
   protected override handlers(): Readonly<Record<string, RequestHandler>> {
     return {
-      acquire: (body) => checked(this.state, this.#acquire(body)),
+      acquire: (body) => assertDurable(this.state, this.#acquire(body)),
       ...super.handlers(),
-      'raise-fence': (body) => checked(this.state, this.#raise(body)),
+      'raise-fence': (body) => assertDurable(this.state, this.#raiseFenceDurably(body)),
     };
   }
 
-  /** Grants the lock if it is free, otherwise refuses. */
   async #acquire(body: JsonObject): Promise<Json> {
     const request = acquireRequest(body);
     if (this.holder(request.key) !== undefined) throw new Refusal('held');
@@ -29,8 +28,9 @@ export class RedlockServer extends LockServer {
     return { fence: this.fence(request.key) };
   }
 
-  async #raise(body: JsonObject): Promise<Json> {
-    const [key, fence] = [keyOf(body), numberOf(body, 'fence')];
+  async #raiseFenceDurably(body: JsonObject): Promise<Json> {
+    const key = keyOf(body);
+    const fence = numberOf(body, 'fence');
     sometimes(fence < this.fence(key), 'a token arrives after a greater one');
     this.raiseFence(key, fence);
     await this.durable();

@@ -14,13 +14,9 @@
  * The algorithm relies on time: clocks must run at about the same rate, and the holder must observe the end
  * of its lease.
  *
- * **Fencing tokens are not part of Redlock.** Here a client that has the lock also gets a token. It takes the
- * greatest token that the granting majority has seen, chooses a greater one that is unique to its process,
- * and writes it to a majority before it uses it. Any two majorities have a server in common, so a client that
- * starts after another has finished gets a greater token, whatever the clocks do. The tokens of concurrent
- * clients have some order. That is how Lamport's proposers choose a ballot, and it costs one more round trip.
- * A resource that checks tokens is safe because of them alone; the lock then only keeps clients from getting
- * in each other's way.
+ * Fencing tokens are not part of Redlock. Here, a client that has the lock picks a token above the greatest that the
+ * granting majority has seen, and writes it to a majority before it uses it. Any two majorities share a server, so a
+ * later client gets a greater token, whatever the clocks do. Paxos proposers pick their ballots in the same way.
  */
 import type { ClientContext, ClientFactory } from '../../harness/client/client.ts';
 import type { Reply } from '../../harness/cluster/cluster.ts';
@@ -36,11 +32,10 @@ import {
 } from '../lib/guarded-resource/lock-service.ts';
 import { lockServersOf } from '../lib/guarded-resource/roles.ts';
 
-const SERVER_MS = 200;
-/** Longest delay before the next attempt. */
-const RETRY_MS = 100;
+const SERVER_TIMEOUT_MS = 200;
+const RETRY_PAUSE_MS_MAX = 100;
 /** How long the client retries, if the operation's timeout allows it. */
-const TRY_MS = 2000;
+const RETRY_FOR_MS = 2000;
 /** A token modulo this number is the number of its process, so tokens are unique. No run has this many processes. */
 const PROCESSES_MAX = 1_000_000;
 
@@ -57,25 +52,24 @@ export class Redlock implements LockService {
 
   async acquire(lock: Json, owner: string, deadline: number): Promise<Asked<Grant>> {
     const { context } = this;
-    // Longest duration of one attempt: one timeout for each server, one for the token, and one for the
-    // release.
-    const longestTryMs = (this.#servers.length + 2) * SERVER_MS;
-    const until = Math.min(deadline - longestTryMs, context.now() + TRY_MS);
+    // One attempt can take a timeout for each server, one for the token, and one for the release.
+    const longestTryMs = (this.#servers.length + 2) * SERVER_TIMEOUT_MS;
+    const until = Math.min(deadline - longestTryMs, context.now() + RETRY_FOR_MS);
     for (let attempt = 1; ; attempt++) {
       // Each attempt has a new owner name, so that a lock left from an earlier attempt does not count for this one.
       const grant = await this.#tryOnce(lock, `${owner}/${attempt}`);
       if (grant !== undefined) return { kind: 'done', value: grant };
-      const pauseMs = context.random.between(0, RETRY_MS);
+      const pauseMs = context.random.between(0, RETRY_PAUSE_MS_MAX);
       if (context.now() + pauseMs > until) return { kind: 'refused', error: 'no majority granted the lock' };
       await context.sleep(pauseMs);
     }
   }
 
   async renew(lock: Json, grant: Grant): Promise<Asked<Grant>> {
-    const begun = this.context.now();
+    const startedAt = this.context.now();
     const replies = await this.#askAll('renew', { key: lock, owner: grant.owner });
-    const validUntil = this.validUntil(begun);
-    if (answers(replies) < this.quorum(replies.length) || this.context.now() >= validUntil) {
+    const validUntil = this.validUntil(startedAt);
+    if (countAnswers(replies) < this.quorum(replies.length) || this.context.now() >= validUntil) {
       return { kind: 'refused', error: 'no majority renewed the lock' };
     }
     return { kind: 'done', value: { ...grant, validUntil } };
@@ -83,7 +77,7 @@ export class Redlock implements LockService {
 
   async release(lock: Json, { owner }: Grant): Promise<Asked<null>> {
     const replies = await this.#askAll('release', { key: lock, owner });
-    if (answers(replies) >= this.quorum(replies.length)) return { kind: 'done', value: null };
+    if (countAnswers(replies) >= this.quorum(replies.length)) return { kind: 'done', value: null };
     const lost = replies.some(({ kind }) => kind === 'lost');
     return { kind: lost ? 'unknown' : 'refused', error: 'no majority held the lock' };
   }
@@ -93,21 +87,20 @@ export class Redlock implements LockService {
     return Math.floor(servers / 2) + 1;
   }
 
-  /** The end of a lease whose first request was sent at `begun`. */
-  protected validUntil(begun: number): number {
-    return leaseEnd(begun, this.#ttlMs);
+  protected validUntil(startedAt: number): number {
+    return leaseEnd(startedAt, this.#ttlMs);
   }
 
   /** One attempt. If it fails, the client releases everything that it acquired. */
   async #tryOnce(lock: Json, owner: string): Promise<Grant | undefined> {
-    const begun = this.context.now();
+    const startedAt = this.context.now();
     const fences = await this.#takeOneByOne(lock, owner);
     const servers = this.#servers.length;
     if (fences.length >= this.quorum(servers)) {
       const token = this.#tokenAbove(Math.max(...fences));
-      const kept = answers(await this.#askAll('raise-fence', { key: lock, fence: token }));
-      const validUntil = this.validUntil(begun);
-      if (kept >= this.quorum(servers) && this.context.now() < validUntil)
+      const stored = countAnswers(await this.#askAll('raise-fence', { key: lock, fence: token }));
+      const validUntil = this.validUntil(startedAt);
+      if (stored >= this.quorum(servers) && this.context.now() < validUntil)
         return { owner, token, validUntil };
     }
     await this.#askAll('release', { key: lock, owner });
@@ -136,11 +129,11 @@ export class Redlock implements LockService {
   }
 
   #ask(server: NodeId, path: string, body: JsonObject): Promise<Reply> {
-    return this.context.call(server, path, body, SERVER_MS);
+    return this.context.call(server, path, body, SERVER_TIMEOUT_MS);
   }
 }
 
-function answers(replies: readonly Reply[]): number {
+function countAnswers(replies: readonly Reply[]): number {
   return replies.filter(({ kind }) => kind === 'answer').length;
 }
 

@@ -5,7 +5,7 @@
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target/define-target.ts';
-import { noNodeFails, progressOf } from '../lib/claims.ts';
+import { noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
 import { lockClaims } from '../lib/guarded-resource/claims.ts';
 import { LOCK_DEFAULTS, LOCK_RANGES } from '../lib/guarded-resource/options.ts';
 import { minorityOfServers } from '../lib/guarded-resource/roles.ts';
@@ -46,15 +46,12 @@ export default defineTarget({
         'A lock granted by only half of the servers counts as acquired, although half is not a majority.',
       caughtBy: 'mutual-exclusion',
     },
-    'instant-restart': {
-      nodeModule: moduleBeside(import.meta.url, './broken/instant-restart'),
-      mistake: 'A server forgets its locks when it restarts, and immediately grants new ones.',
-      caughtBy: 'mutual-exclusion',
-    },
-    unfenced: {
-      nodeModule: moduleBeside(import.meta.url, './broken/unfenced'),
-      mistake: 'The resource ignores fencing tokens, as in the published Redlock algorithm.',
-      caughtBy: 'fencing',
-    },
+    ...variantsBeside(import.meta.url, {
+      'instant-restart': [
+        'A server forgets its locks when it restarts, and immediately grants new ones.',
+        'mutual-exclusion',
+      ],
+      unfenced: ['The resource ignores fencing tokens, as in the published Redlock algorithm.', 'fencing'],
+    }),
   },
 });

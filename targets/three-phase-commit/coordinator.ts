@@ -1,7 +1,7 @@
 /**
- * The coordinator of three-phase commit (Skeen, "Nonblocking Commit Protocols", SIGMOD 1981). It is that of two-phase
- * commit with one more phase: before it commits, it tells all participants that all have voted yes. So whenever one
- * process has committed, none is uncertain, and the participants can finish without the coordinator.
+ * The coordinator of three-phase commit (Skeen, "Nonblocking Commit Protocols", SIGMOD 1981). It adds one phase to
+ * two-phase commit: before it commits, it sends a pre-commit, which tells all participants that all have voted yes. So
+ * once a process has committed, no participant is uncertain, and the participants can finish without the coordinator.
  *
  * A participant that does not acknowledge in time counts as crashed, and the coordinator commits without it. That is
  * why the protocol needs a network that delivers in time.
@@ -16,7 +16,6 @@ import { TwoPhaseCoordinator } from '../two-phase-commit/coordinator.ts';
 import { stateIn } from './states.ts';
 import { ANSWER_MS, PATIENCE_MS } from './times.ts';
 
-/** A transaction on which all have voted yes, and which this coordinator has not decided. */
 interface PreCommitted {
   readonly participants: readonly NodeId[];
   /** Whether the coordinator has crashed since. The participants may then have decided without it. */
@@ -64,10 +63,10 @@ export class ThreePhaseCoordinator extends TwoPhaseCoordinator {
     return [...this.#preCommitted.keys()];
   }
 
-  /** Tells other processes the state of a transaction. While the protocol runs, they have to wait. */
   protected override answer(from: NodeId, request: JsonObject): JsonObject | undefined {
-    const open = this.#preCommitted.get(transactionIn(request) ?? -1);
-    return open?.recovered === true ? { state: 'recovering' } : super.answer(from, request);
+    const transaction = transactionIn(request);
+    const isRecovering = transaction !== undefined && this.#preCommitted.get(transaction)?.recovered === true;
+    return isRecovering ? { state: 'recovering' } : super.answer(from, request);
   }
 
   protected override apply(record: CoordinatorRecord): void {
@@ -79,25 +78,25 @@ export class ThreePhaseCoordinator extends TwoPhaseCoordinator {
   }
 
   protected override image(): readonly CoordinatorRecord[] {
-    const open = [...this.#preCommitted].map(([transaction, { participants }]) => {
+    const records = [...this.#preCommitted].map(([transaction, { participants }]) => {
       return { type: 'pre-commit', transaction, participants };
     });
-    return [...open, ...super.image()];
+    return [...records, ...super.image()];
   }
 
   protected override resume(): void {
     super.resume();
     for (const [transaction, { participants }] of this.#preCommitted) {
       this.unfinished.add(transaction);
-      void this.#learn(transaction, participants);
+      void this.#learnDecision(transaction, participants);
     }
   }
 
   /** Asks the participants for their decision. If all of them have crashed too, none has decided, so this commits. */
-  async #learn(transaction: number, participants: readonly NodeId[]): Promise<void> {
+  async #learnDecision(transaction: number, participants: readonly NodeId[]): Promise<void> {
     const request = { type: 'inquiry', transaction };
     for (;;) {
-      const answers = await Promise.all(participants.map((one) => this.ask(one, request, ANSWER_MS)));
+      const answers = await Promise.all(participants.map((node) => this.ask(node, request, ANSWER_MS)));
       const states = answers.map(stateIn);
       sometimes(states.includes('abort'), 'participants abort what their dead coordinator had pre-committed');
       if (states.includes('commit') || states.every((state) => state === 'recovering')) {

@@ -2,11 +2,11 @@
  * A participant of three-phase commit. When the coordinator is silent, the participants finish without it: one of them
  * leads, asks the others for their states, and decides by rules (states.ts).
  *
- * The rules are right only if silence means a crash. If the network is cut, both sides lead, and may not decide alike.
+ * The rules are safe only if silence means a crash. In a partition, each side gets a leader, and they may disagree.
  *
- * A participant that crashed since its vote was silent itself, so the others may have decided without it. It neither
- * leads nor counts until it has learned the decision. If all processes have crashed ("total failure"), none of them has
- * decided, and what the coordinator had written down counts.
+ * The others may have decided without a participant that crashed after its vote. So a recovering participant neither
+ * leads nor counts, and only asks for the decision. If all processes are recovering ("total failure"), none of them has
+ * decided, and they commit.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -20,29 +20,30 @@ import { ANSWER_MS, PATIENCE_MS, STAGGER_MS } from './times.ts';
 
 export class ThreePhaseParticipant extends Participant {
   /** When this participant last heard of a transaction from a process that leads it. */
-  readonly #heard = new Map<number, number>();
-  /** Transactions that this participant leads. */
+  readonly #heardAt = new Map<number, number>();
   readonly #leading = new Set<number>();
 
   protected async awaitDecision(branch: Branch): Promise<void> {
     const { transaction, participants } = branch;
-    const turn = rarely('lead out of turn') ? 0 : participants.toSorted().indexOf(this.context.id);
-    const patienceMs = PATIENCE_MS + STAGGER_MS * turn;
-    if (this.store.promised(transaction)?.recovered !== true) this.#hear(transaction);
+    // Participants time out one after another, in the order of their names, so that usually only one of them leads.
+    const rank = rarely('lead out of turn') ? 0 : participants.toSorted().indexOf(this.context.id);
+    const timeoutMs = PATIENCE_MS + STAGGER_MS * rank;
+    // A recovering participant starts no timeout, and so asks at once.
+    if (this.store.promised(transaction)?.recovered !== true) this.#restartTimeout(transaction);
     for (;;) {
-      const leftMs =
-        (this.#heard.get(transaction) ?? -Infinity) + patienceMs - this.context.clock.monotonic();
+      const heardAt = this.#heardAt.get(transaction);
+      const leftMs = heardAt === undefined ? 0 : heardAt + timeoutMs - this.context.clock.monotonic();
       if (leftMs > 0) await pause(this.context.timers, leftMs);
       const promised = this.store.promised(transaction);
       if (promised === undefined) break;
+      // A message during the pause may have restarted the timeout.
       if (leftMs > 0) continue;
-      await (this.isRecovering(promised) ? this.#learn(promised) : this.terminate(promised));
-      this.#hear(transaction);
+      await (this.isRecovering(promised) ? this.#learnDecision(promised) : this.terminate(promised));
+      this.#restartTimeout(transaction);
     }
-    this.#heard.delete(transaction);
+    this.#heardAt.delete(transaction);
   }
 
-  /** Whether this participant has crashed since its vote, so that the other processes may have decided without it. */
   protected isRecovering({ recovered }: Promised): boolean {
     return recovered;
   }
@@ -53,10 +54,8 @@ export class ThreePhaseParticipant extends Participant {
     this.#leading.add(transaction);
     const states = await this.#askForStates(branch);
     if (!this.#leading.has(transaction)) return;
-    const counted = [...states.values(), this.#stateOf(transaction)].filter(
-      (state) => state !== 'recovering',
-    );
-    let decision = decisionFrom(counted);
+    const allStates = [...states.values(), this.#stateOf(transaction)];
+    let decision = decisionFrom(allStates.filter((state) => state !== 'recovering'));
     if (decision === 'pre-commit') {
       const uncertain = [...states.keys()].filter((node) => states.get(node) === 'uncertain');
       sometimes(uncertain.length > 0, 'a leader finds both uncertain and committable participants');
@@ -66,23 +65,22 @@ export class ThreePhaseParticipant extends Participant {
       );
       decision = 'commit';
     }
-    if (!this.#leading.delete(transaction)) return;
-    await this.#decide(branch, decision, reasonFor(this.#others(branch), states));
+    if (!this.#leading.has(transaction)) return;
+    this.#leading.delete(transaction);
+    await this.#decide(branch, decision, describeStates(this.#others(branch), states));
   }
 
   /** Asks the other processes for the decision, and commits if all of them have crashed too. */
-  async #learn({ branch }: Promised): Promise<void> {
+  async #learnDecision({ branch }: Promised): Promise<void> {
     const request = { type: 'inquiry', transaction: branch.transaction };
     const answers = await Promise.all(this.#others(branch).map((node) => this.ask(node, request, ANSWER_MS)));
     const states = answers.map(stateIn);
     const known = states.find((state) => state === 'commit' || state === 'abort');
-    sometimes(
-      states.every((state) => state === 'recovering'),
-      'all processes of a transaction have crashed',
-    );
+    const areAllRecovering = states.every((state) => state === 'recovering');
+    sometimes(areAllRecovering, 'all processes of a transaction have crashed');
     if (known !== undefined) {
       await this.#carryOut(branch.transaction, known);
-    } else if (states.every((state) => state === 'recovering')) {
+    } else if (areAllRecovering) {
       // Even the coordinator is recovering, and it recovers only transactions on which all had voted yes.
       await this.#decide(branch, 'commit', 'all others had crashed too');
     }
@@ -99,14 +97,13 @@ export class ThreePhaseParticipant extends Participant {
     }
   }
 
-  /** No process may commit while another is uncertain. A cut network breaks that, so the checker judges it. */
+  /** No process should commit while it is uncertain. A partition can cause that, so it is logged and not asserted. */
   #carryOut(transaction: number, decision: Decision, why?: string): Promise<void> {
     if (decision === 'commit' && this.#stateOf(transaction) === 'uncertain')
       this.context.log.warn('committed-while-uncertain', { transaction });
     return this.store.decide(transaction, decision, why);
   }
 
-  /** The states of the other processes that answer in time. */
   async #askForStates(branch: Branch): Promise<ReadonlyMap<NodeId, State>> {
     const request = { type: 'state', transaction: branch.transaction };
     const states = new Map<NodeId, State>();
@@ -123,9 +120,9 @@ export class ThreePhaseParticipant extends Participant {
     return [this.coordinator, ...participants.filter((node) => node !== this.context.id)];
   }
 
-  #hear(transaction: number): void {
+  #restartTimeout(transaction: number): void {
     if (this.store.promised(transaction) === undefined) return;
-    this.#heard.set(transaction, this.context.clock.monotonic());
+    this.#heardAt.set(transaction, this.context.clock.monotonic());
   }
 
   #stateOf(transaction: number): State {
@@ -139,41 +136,38 @@ export class ThreePhaseParticipant extends Participant {
     const transaction = transactionIn(request);
     if (transaction === undefined) return undefined;
     switch (request['type']) {
-      case 'pre-commit':
-        this.#hear(transaction);
+      case 'pre-commit': {
+        this.#restartTimeout(transaction);
         await this.store.preCommit(transaction);
-        always(
-          this.store.isStored('pre-committed', transaction),
-          'a pre-commit is on disk before it is acknowledged',
-        );
+        const isStored = this.store.isStored('pre-committed', transaction);
+        always(isStored, 'a pre-commit is on disk before it is acknowledged');
         return { acknowledged: true };
+      }
       case 'state':
-        return this.#follow(from, transaction) ? this.#tellState(transaction) : undefined;
+        return this.#yieldTo(from, transaction) ? this.#reportState(transaction) : undefined;
       case 'inquiry':
-        return this.#tellState(transaction);
+        return this.#reportState(transaction);
       default: {
         const decision = decisionIn(request);
         if (decision === undefined) return undefined;
         await this.#carryOut(transaction, decision);
-        always(
-          this.store.isStored('decided', transaction),
-          'a decision is on disk before it is acknowledged',
-        );
+        const isStored = this.store.isStored('decided', transaction);
+        always(isStored, 'a decision is on disk before it is acknowledged');
         return { acknowledged: true };
       }
     }
   }
 
-  /** Lets another participant lead. Of two that begin at once, the first by name leads. */
-  #follow(leader: NodeId, transaction: number): boolean {
+  /** Lets another participant lead, and returns true. Of two that begin at once, the first by name leads. */
+  #yieldTo(leader: NodeId, transaction: number): boolean {
     sometimes(this.#leading.has(transaction), 'two participants lead at once');
     if (this.#leading.has(transaction) && leader > this.context.id) return false;
     this.#leading.delete(transaction);
-    this.#hear(transaction);
+    this.#restartTimeout(transaction);
     return true;
   }
 
-  async #tellState(transaction: number): Promise<JsonObject> {
+  async #reportState(transaction: number): Promise<JsonObject> {
     const promised = this.store.promised(transaction);
     // A participant that has not voted yes aborts, and can never vote yes later.
     if (promised === undefined) await this.store.decide(transaction, 'abort');
@@ -185,6 +179,6 @@ export class ThreePhaseParticipant extends Participant {
 }
 
 /** For example `n1 was silent, n3 was uncertain`. */
-function reasonFor(others: readonly NodeId[], states: ReadonlyMap<NodeId, State>): string {
+function describeStates(others: readonly NodeId[], states: ReadonlyMap<NodeId, State>): string {
   return others.map((node) => `${node} was ${states.get(node) ?? 'silent'}`).join(', ');
 }

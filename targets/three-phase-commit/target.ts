@@ -20,7 +20,7 @@ function underCrashes(claim: Claim): Claim {
   return { ...claim, under: CRASHES };
 }
 
-/** Met too if participants were blocked, because a wrong protocol never decides without its coordinator. */
+/** Blocked participants meet this need too, because a broken protocol never decides without its coordinator. */
 const coordinatorDied: Need = {
   unmet: 'the run never had an in-doubt transaction decided with the coordinator down',
   remedy: 'run longer, or use --nemesis crash-point:any --interval 8s',

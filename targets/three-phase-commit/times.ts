@@ -4,7 +4,6 @@
  * together.
  */
 
-/** How long a process waits for answers. */
 export const ANSWER_MS = 500;
 
 /** How long a participant waits for news of a transaction before it acts. */
@@ -13,12 +12,12 @@ export const PATIENCE_MS = 1500;
 /** Each participant waits this much longer than the one before it, so that they do not all act at once. */
 export const STAGGER_MS = 200;
 
-/** Time for the forced writes of one round, on a slow disk. */
+/** Time for the synced writes of one round, on a slow disk. */
 const WRITES_MS = 500;
 
 /**
- * The longest time from a vote to its decision, if no participant crashes. The last news comes after one wait for
- * answers. Then a participant runs out of patience, and waits for answers itself.
+ * The longest time from a vote to its decision, if no participant crashes. The coordinator's last message comes after
+ * one wait for answers. Then the last participant times out, and waits for answers itself.
  */
 export const roundMs = (participants: number): number =>
   ANSWER_MS + PATIENCE_MS + STAGGER_MS * participants + ANSWER_MS + WRITES_MS;

@@ -2,8 +2,8 @@
  * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay and Obermarck, "Transaction Management in the
  * R* Distributed Database Management System", TODS 1986).
  *
- * One forced record makes the transaction committed. An abort needs no record: the coordinator answers "abort" to every
- * question about a transaction that it does not know. So it must remember a commit until all participants have
+ * A transaction is committed once one record is synced. An abort needs no record: the coordinator answers "abort" to
+ * every inquiry about a transaction that it does not know. So it must remember a commit until all participants have
  * acknowledged it.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
@@ -26,10 +26,8 @@ export class TwoPhaseCoordinator extends Coordinator {
   protected async run(transaction: Transaction): Promise<Outcome> {
     const participants = [...transaction.branches.keys()];
     const [{ settled }] = transaction.branches.values();
-    always(
-      [...this.#committed.keys(), ...this.inDoubt].every((number) => number >= settled),
-      'participants are told to forget only transactions that have ended everywhere',
-    );
+    const areAllUnsettled = [...this.#committed.keys(), ...this.inDoubt].every((number) => number >= settled);
+    always(areAllUnsettled, 'participants are told to forget only transactions that have ended everywhere');
     const votes = await this.collectVotes(transaction);
     if (!participants.every((participant) => this.isYes(votes.get(participant)))) {
       // A participant that voted no has aborted already.
@@ -79,7 +77,7 @@ export class TwoPhaseCoordinator extends Coordinator {
     this.log.record({ type: 'end', transaction });
   }
 
-  /** Answers a participant in doubt with "abort". Stays silent on an unfinished transaction, whose outcome follows. */
+  /** Answers an inquiry with the presumed abort. An unfinished transaction gets no answer; its outcome follows. */
   protected answer(_from: NodeId, request: JsonObject): JsonObject | undefined {
     const transaction = transactionIn(request);
     if (transaction === undefined || this.unfinished.has(transaction)) return undefined;

@@ -14,25 +14,24 @@ import { decisionIn, transactionIn, type Branch } from '../lib/transactions/bran
 import { Participant } from '../lib/transactions/participant.ts';
 
 /** How long a participant waits for the decision before it asks, and for answers before it asks again. */
-const PATIENCE_MS = 500;
+const INQUIRY_MS = 500;
 
 export class TwoPhaseParticipant extends Participant {
   protected async awaitDecision({ transaction, participants }: Branch): Promise<void> {
-    const isNew = this.store.promised(transaction)?.recovered === false;
-    if (isNew && !rarely('ask for a decision at once')) await pause(this.context.timers, PATIENCE_MS);
+    const hasJustVoted = this.store.promised(transaction)?.recovered === false;
+    const waitsFirst = hasJustVoted && !rarely('ask for a decision at once');
+    if (waitsFirst) await pause(this.context.timers, INQUIRY_MS);
     const others = [this.coordinator, ...participants.filter((other) => other !== this.context.id)];
     while (this.store.promised(transaction) !== undefined) await this.terminate(transaction, others);
   }
 
-  /** Asks the coordinator and the other participants for the decision once. */
   protected async terminate(transaction: number, others: readonly NodeId[]): Promise<void> {
     const request = { type: 'inquiry', transaction };
-    const answers = await Promise.all(others.map((other) => this.ask(other, request, PATIENCE_MS)));
+    const answers = await Promise.all(others.map((other) => this.ask(other, request, INQUIRY_MS)));
     const decision = answers.map(decisionIn).find((known) => known !== undefined);
-    sometimes(
-      answers[0] === undefined && decision === 'commit',
-      'a participant learns of a commit from another',
-    );
+    const [fromCoordinator] = answers;
+    const learnsFromPeer = fromCoordinator === undefined && decision === 'commit';
+    sometimes(learnsFromPeer, 'a participant learns of a commit from another');
     if (decision !== undefined) await this.store.decide(transaction, decision);
   }
 
@@ -42,6 +41,7 @@ export class TwoPhaseParticipant extends Participant {
     if (request['type'] === 'inquiry') {
       // This participant is in doubt too, so it cannot help the one that asks.
       if (this.store.promised(transaction) !== undefined) return undefined;
+      // A participant that has not voted may abort. If it knows the decision already, this call changes nothing.
       await this.store.decide(transaction, 'abort');
       always(this.store.isStored('decided', transaction), 'a decision is on disk before others learn it');
       return { decision: this.store.decisionOn(transaction) ?? 'abort' };
@@ -53,11 +53,8 @@ export class TwoPhaseParticipant extends Participant {
       transaction,
     });
     await this.store.decide(transaction, decision);
-    always(
-      (this.store.remembered(transaction) ?? decision) === decision,
-      'a participant decides as its coordinator',
-      { transaction },
-    );
+    const agrees = (this.store.remembered(transaction) ?? decision) === decision;
+    always(agrees, 'a participant decides as its coordinator', { transaction });
     always(this.store.isStored('decided', transaction), 'a decision is on disk before it is acknowledged');
     return { acknowledged: true };
   }

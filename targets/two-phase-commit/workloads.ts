@@ -1,6 +1,6 @@
 /**
- * The workloads of both commit protocols, and the events that their claims need. Two of the workloads are only for
- * them. In these, an operation whose steps stand between ["begin"] and an ending is an interactive transaction.
+ * The workloads of both commit protocols, and the events that their claims need. An operation whose steps stand between
+ * ["begin"] and an ending, such as ["commit"], is an interactive transaction.
  */
 import { transactionalStore } from '../../checkers/commit/store-model.ts';
 import { transfers } from '../../checkers/commit/transfers.ts';
@@ -18,25 +18,28 @@ import { endedBy, isScript, type Ending } from '../lib/transactions/interactive-
 import { OPENING_BALANCE, STEPS_MAX } from '../lib/transactions/steps.ts';
 import { untilDecided } from '../workloads/commit.ts';
 import { bank } from '../workloads/bank.ts';
-import { listAppend, rwRegister } from '../workloads/transactions.ts';
 import { onManyKeys } from '../workloads/keys.ts';
-import { drawSteps, keyIn, readAll } from '../workloads/transactions.ts';
+import { drawSteps, keyIn, listAppend, readAll, rwRegister } from '../workloads/transactions.ts';
 
 /** Shares of the transactions that are interactive, and of those in which clients think, abort or abandon. */
 const SHARES = { interactive: 0.7, think: 0.15, abort: 0.15, abandon: 0.02 };
 /** Long enough for a participant to restart meanwhile, and shorter than the targets' `idleMs`. */
 const THINK_MS_MAX = 300;
 
+function pickEnding(random: Random): Ending {
+  const draw = random.next();
+  if (draw < SHARES.abandon) return 'abandon';
+  return draw < SHARES.abandon + SHARES.abort ? 'abort' : 'commit';
+}
+
 function perhapsInteractive(steps: readonly Json[], random: Random): readonly Json[] {
   if (!random.chance(SHARES.interactive)) return steps;
-  const draw = random.next();
-  const ending: Ending =
-    draw < SHARES.abandon ? 'abandon' : draw < SHARES.abandon + SHARES.abort ? 'abort' : 'commit';
+  const ending = pickEnding(random);
   return [['begin'], ...steps, random.chance(SHARES.think) ? [ending, random.int(THINK_MS_MAX)] : [ending]];
 }
 
-/** The checker sees only transactions, and of an interactive one only the steps. */
-function onSteps({ name, prefixClosed = false, ...checker }: Checker): Checker {
+/** Wraps a checker so that it sees neither `in-doubt` operations nor the ["begin"] and ending of a transaction. */
+function withStepsOnly({ name, prefixClosed = false, ...checker }: Checker): Checker {
   const stepsOnly = (history: History): History =>
     history
       .filter((entry) => !isClient(entry) || entry.f !== 'in-doubt')
@@ -44,14 +47,15 @@ function onSteps({ name, prefixClosed = false, ...checker }: Checker): Checker {
   return { name, prefixClosed, check: (history, context) => checker.check(stepsOnly(history), context) };
 }
 
-const SCRIPT = 'steps between ["begin"] and ["commit" | "abort" | "abandon", after ms] are sent one by one';
+const INTERACTIVE_SYNTAX =
+  'steps between ["begin"] and ["commit" | "abort" | "abandon", after ms] are sent one by one';
 
 const interactive: Workload = {
   ...listAppend,
   name: 'interactive',
   summary:
     'append to and read lists, mostly in interactive transactions, some of which clients abort or abandon',
-  operations: { txn: `${listAppend.operations['txn']}; ${SCRIPT}` },
+  operations: { txn: `${listAppend.operations['txn']}; ${INTERACTIVE_SYNTAX}` },
   generator: (options) =>
     onManyKeys(options, (group) => ({
       updates: fromFunction((index, { random }) => ({
@@ -60,7 +64,7 @@ const interactive: Workload = {
       })),
       reads: readAll(group),
     })),
-  checkers: listAppend.checkers.map(onSteps),
+  checkers: listAppend.checkers.map(withStepsOnly),
 };
 
 /** Values that code easily mistakes for a missing one. */
@@ -70,7 +74,8 @@ const LARGE = { groups: [0, 5, 20], from: 8 };
 
 /** Transactions near the limits and beyond them. The store must refuse the first two. */
 function largeSteps(group: number): readonly (readonly Json[])[] {
-  const [value, list] = [keyIn(group, 0), keyIn(group, 1)];
+  const value = keyIn(group, 0);
+  const list = keyIn(group, 1);
   const read = ['r', value, null];
   const append = (id: number): Json => ['append', list, large(id, 750_000)];
   return [
@@ -81,7 +86,7 @@ function largeSteps(group: number): readonly (readonly Json[])[] {
   ];
 }
 
-function anySteps(group: number, index: number, random: Random): readonly Json[] {
+function drawAnySteps(group: number, index: number, random: Random): readonly Json[] {
   const steps = drawSteps('w', group, index, random).map((step): Json => {
     const [f, key, value] = step;
     if (f === 'r') return step;
@@ -101,17 +106,17 @@ const anyValues: Workload = {
   summary:
     'transactions that delete keys and write null, empty and large values; must be strictly serializable',
   operations: {
-    txn: `{ value: [["r" | "w" | "append" | "delete", key, value], …] } returns the steps; ${SCRIPT}`,
+    txn: `{ value: [["r" | "w" | "append" | "delete", key, value], …] } returns the steps; ${INTERACTIVE_SYNTAX}`,
   },
   generator: ({ concurrency }) =>
     onManyKeys(
       concurrency,
       (group) => {
-        const burst = new Map((LARGE.groups.includes(group) ? largeSteps(group) : []).entries());
+        const largeTransactions = LARGE.groups.includes(group) ? largeSteps(group) : [];
         return {
           updates: fromFunction((index, { random }) => ({
             f: 'txn',
-            value: burst.get(index - LARGE.from) ?? anySteps(group, index, random),
+            value: largeTransactions[index - LARGE.from] ?? drawAnySteps(group, index, random),
           })),
           reads: readAll(group),
         };
@@ -119,14 +124,18 @@ const anyValues: Workload = {
       // Values repeat, so each transaction with an unknown outcome makes the search much longer.
       { operations: 80, threadsMax: 5, processes: 10 },
     ),
-  checkers: [onSteps(linearizable(transactionalStore))],
+  checkers: [withStepsOnly(linearizable(transactionalStore))],
 };
 
-const audited: Workload = { ...bank, checkers: [...bank.checkers, transfers(OPENING_BALANCE)] };
+const auditedBank: Workload = { ...bank, checkers: [...bank.checkers, transfers(OPENING_BALANCE)] };
 
-export const workloads: readonly Workload[] = [audited, listAppend, rwRegister, interactive, anyValues].map(
-  untilDecided,
-);
+export const workloads: readonly Workload[] = [
+  auditedBank,
+  listAppend,
+  rwRegister,
+  interactive,
+  anyValues,
+].map(untilDecided);
 
 const interactiveEnded: Need = {
   unmet: 'the run did not both commit and abort interactive writes',
@@ -143,13 +152,13 @@ const largeAndDeleted: Need = {
   remedy: 'run longer',
   isMet(run) {
     const steps = succeeded(run, 'txn').flatMap(({ value }) => value as readonly (readonly Json[])[]);
+    // In this workload, the only non-empty strings are the labels of large values.
     const readsLarge = ([f, , value]: readonly Json[]): boolean =>
       f === 'r' && [value].flat().some((part) => typeof part === 'string' && part !== '');
     return steps.some(([f]) => f === 'delete') && steps.some(readsLarge);
   },
 };
 
-/** What these workloads test of any commit protocol. */
 export const safetyClaims: readonly Claim[] = [
   safe('all participants decide alike', 'atomic-commitment'),
   safe('strict serializability', 'isolation'),

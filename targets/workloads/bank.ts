@@ -1,6 +1,6 @@
 /**
- * Transfers between accounts, and reads of all balances. Money is neither made nor lost, so every read must show the
- * same total. A read that sees half of a transfer shows another one.
+ * Transfers between accounts, and reads of all balances. Every read must show the same total. A read that sees only
+ * half of a transfer shows a different one.
  */
 import { bank as bankChecker } from '../../checkers/workloads/bank.ts';
 import { fromFunction, op, repeat, sequence, steppable } from '../../harness/generator/index.ts';
@@ -15,8 +15,10 @@ const READ_SHARE = 0.3;
 /** Large enough that some accounts cannot pay. */
 const AMOUNT_MAX = 40;
 
+/** A higher `contention` confines transfers to fewer accounts. */
 function transfer(random: Random, contention = 1): JsonObject {
-  const [from, to] = random.shuffle(ACCOUNTS.slice(0, Math.max(2, Math.ceil(ACCOUNTS.length / contention))));
+  const accountsInUse = Math.max(2, Math.ceil(ACCOUNTS.length / contention));
+  const [from, to] = random.shuffle(ACCOUNTS.slice(0, accountsInUse));
   return { from, to, amount: 1 + random.int(AMOUNT_MAX) };
 }
 

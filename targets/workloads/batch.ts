@@ -21,11 +21,11 @@ import {
 import type { JsonObject } from '../../harness/base/json.ts';
 import { createRandom, type Random } from '../../harness/base/random.ts';
 import type { Workload } from '../../harness/run/target/workload.ts';
-import { readEveryKey } from './keys.ts';
 import { examples } from '../lib/batch-jobs/index.ts';
+import { readEveryKey } from './keys.ts';
 
-const CLASSICS = ['word-count', 'inverted-index', 'sort', 'page-rank', 'join', 'k-means'];
-const MOST = { lines: 12, splits: 4, oddSplits: 6, partitions: 6, parameter: 3 };
+const BASIC_JOBS = ['word-count', 'inverted-index', 'sort', 'page-rank', 'join', 'k-means'];
+const MAX = { lines: 12, splits: 4, oddSplits: 6, partitions: 6, parameter: 3 };
 const FETCH_MS = [25, 100, 1500];
 /** Time between two operations, over all clients. A job costs as much as hundreds of reads and writes. */
 const GAP_MS = 80;
@@ -36,8 +36,15 @@ export const JOBS_KEPT = 32;
 const SPILL_BYTES = [150, 400, 1000];
 /** With these, a cache holds no partition, a few, or all. */
 const CACHE_BYTES = [300, 1000, 3000, 100_000];
-/** The shares of jobs with a wrong line or with no line, of those that are cancelled or followed, and of odd lines. */
-const SHARE = { wrong: 0.1, empty: 0.05, cancelled: 0.3, followed: 0.6, odd: 0.25 };
+const SHARE = {
+  /** Of jobs. A `followed` job also has its event log read. */
+  malformed: 0.1,
+  empty: 0.05,
+  cancelled: 0.3,
+  followed: 0.6,
+  /** Of the lines of a job. */
+  odd: 0.25,
+};
 /** A cancellation comes up to this long after the submission, and so sometimes too late. */
 const CANCEL_MS = 250;
 /** The mean time between two jobs that spill, over all clients. */
@@ -45,15 +52,17 @@ const SPILLING_GAP_MS = 400;
 
 const RESULTS = repeat(op('result'));
 
-function submission(random: Random, name = random.pick(CLASSICS)): JsonObject {
+function submission(random: Random, name = random.pick(BASIC_JOBS)): JsonObject {
   const upTo = (most: number): number => 1 + random.int(most);
-  const lines = [...examples[name].generate(random, upTo(MOST.lines))];
+  const lines = [...examples[name].generate(random, upTo(MAX.lines))];
   return {
     name,
     lines,
-    parameters: Object.fromEntries(examples[name].parameters.map((each) => [each, upTo(MOST.parameter)])),
-    partitions: upTo(MOST.partitions),
-    splitBytes: Math.ceil((1 + lines.join('\n').length) / upTo(MOST.splits)),
+    parameters: Object.fromEntries(
+      examples[name].parameters.map((parameter) => [parameter, upTo(MAX.parameter)]),
+    ),
+    partitions: upTo(MAX.partitions),
+    splitBytes: Math.ceil((1 + lines.join('\n').length) / upTo(MAX.splits)),
     // Eager backup tasks and short fetch limits make attempts of tasks and stages race. Results must not change.
     backups: random.pick(['stragglers', 'all']),
     fetchMs: random.pick(FETCH_MS),
@@ -61,6 +70,8 @@ function submission(random: Random, name = random.pick(CLASSICS)): JsonObject {
     deadlineMs: null,
   };
 }
+
+const jobKey = (index: number): string => `job-${index}`;
 
 function job(): Generator {
   const submit = fromFunction((_, { random }) => ({ f: 'submit', value: submission(random) }));
@@ -76,11 +87,7 @@ export const batch: Workload = {
       '{ key } waits for the end of the job; returns { state, parts, counters } or { state, parts, error }',
     drain: 'waits for all jobs to finish; after 5 s, it also succeeds if the oldest job makes progress',
   },
-  generator: () =>
-    delay(
-      GAP_MS,
-      concurrentKeys(1, (index) => `job-${index}`, job),
-    ),
+  generator: () => delay(GAP_MS, concurrentKeys(1, jobKey, job)),
   // A new job must end, and so must all jobs that the faults have hit.
   progressGenerator() {
     const submit = op('submit', submission(createRandom('progress'), 'word-count'));
@@ -94,19 +101,20 @@ export const batch: Workload = {
   checkers: [batchResult(examples, JOBS_KEPT)],
 };
 
-type Draw = (names: readonly string[], random: Random) => JsonObject;
-
 function spillingJob(names: readonly string[], random: Random): JsonObject {
-  const usual = submission(random, random.pick(names));
-  const wrong = random.chance(SHARE.wrong) ? ['left,1,from a spreadsheet'] : [];
-  return { ...usual, lines: [...(usual.lines as string[]), ...wrong], spillBytes: random.pick(SPILL_BYTES) };
+  const base = submission(random, random.pick(names));
+  const malformed = random.chance(SHARE.malformed) ? ['left,1,from a spreadsheet'] : [];
+  return {
+    ...base,
+    lines: [...(base.lines as string[]), ...malformed],
+    spillBytes: random.pick(SPILL_BYTES),
+  };
 }
 
-/** How the lines of a job lie in files. */
+/** How the input lines of a job are stored in files. */
 export type Layout = {
   /** The lines are shared out among this many files, so some may be empty. */
   readonly files: number;
-  /** The number of chunks of each file. */
   readonly chunks: number;
   /** The beginning of each file, and the end of each line. */
   readonly start: string;
@@ -115,7 +123,7 @@ export type Layout = {
   readonly isOpen: boolean;
 };
 
-/** Changes of a line that leave it fit for each job. A job that takes only numbers fails by the last, as it should. */
+/** Unusual but valid forms of a line. The last one correctly fails a job that expects only numbers. */
 const ODD_LINES: readonly ((line: string) => string[])[] = [
   (line) => ['', line],
   (line) => [line, ''],
@@ -125,8 +133,9 @@ const ODD_LINES: readonly ((line: string) => string[])[] = [
 ];
 
 function oddJob(names: readonly string[], random: Random): JsonObject {
-  const { lines: usual, partitions, spillBytes, ...rest } = spillingJob(names, random);
-  const lines = (random.chance(SHARE.empty) ? [] : (usual as string[])).flatMap((line) =>
+  const { lines: generated, partitions, spillBytes, ...rest } = spillingJob(names, random);
+  const plainLines = random.chance(SHARE.empty) ? [] : (generated as string[]);
+  const lines = plainLines.flatMap((line) =>
     random.chance(SHARE.odd) ? random.pick(ODD_LINES)(line) : line,
   );
   const layout: Layout = {
@@ -142,29 +151,29 @@ function oddJob(names: readonly string[], random: Random): JsonObject {
     lines,
     layout,
     // A split of a few bytes can begin or end within a character, a line end or the byte-order mark.
-    splitBytes: Math.ceil((1 + lines.join('\n').length) / (1 + random.int(MOST.oddSplits))),
+    splitBytes: Math.ceil((1 + lines.join('\n').length) / (1 + random.int(MAX.oddSplits))),
     backups: random.pick(['none', 'stragglers', 'all']),
     cacheBytes: random.pick(CACHE_BYTES),
+    // Jobs that omit these settings test the engine's defaults.
     ...(random.chance(0.8) && { partitions }),
     ...(random.chance(0.5) && { spillBytes }),
   };
 }
 
-/** Each client paces itself, so that a cancellation follows its submission at once. */
-function spilling(
+function spillingWorkload(
   name: string,
   summary: string,
   names: readonly string[],
-  draw: Draw = spillingJob,
+  input: 'plain' | 'odd' = 'plain',
 ): Workload {
-  const steps = (random: Random, concurrency: number): Generator =>
-    sequence(
-      op('submit', draw(names, random)),
-      ...(random.chance(SHARE.cancelled) ? [op('cancel', { afterMs: random.int(CANCEL_MS) })] : []),
-      untilOk(delay(GAP_MS, RESULTS)),
-      ...(random.chance(SHARE.followed) ? [op('events', draw === oddJob ? 'new' : null)] : []),
-      sleep(random.int(2 * SPILLING_GAP_MS * concurrency)),
-    );
+  const steps = (random: Random, concurrency: number): Generator => {
+    const parts = [op('submit', input === 'odd' ? oddJob(names, random) : spillingJob(names, random))];
+    if (random.chance(SHARE.cancelled)) parts.push(op('cancel', { afterMs: random.int(CANCEL_MS) }));
+    parts.push(untilOk(delay(GAP_MS, RESULTS)));
+    if (random.chance(SHARE.followed)) parts.push(op('events', input === 'odd' ? 'new' : null));
+    // Each client paces itself, because a shared rate would delay the cancellation of a job.
+    return sequence(...parts, sleep(random.int(2 * SPILLING_GAP_MS * concurrency)));
+  };
   return {
     ...batch,
     name,
@@ -176,38 +185,35 @@ function spilling(
         '{ key } returns the job states in the job\'s event log; with the value "new", only those of unread events',
     },
     generator: ({ concurrency }) =>
-      concurrentKeys(
-        1,
-        (index) => `job-${index}`,
-        () => defer(({ random }) => steps(random, concurrency)),
-      ),
+      concurrentKeys(1, jobKey, () => defer(({ random }) => steps(random, concurrency))),
     checkers: [...batch.checkers, batchEnds],
   };
 }
 
-const FOLDING = [...CLASSICS, 'fingerprint', 'fingerprint'];
+/** A name that is listed several times is picked more often. */
+const SPILLING_JOBS = [...BASIC_JOBS, 'fingerprint', 'fingerprint'];
 
-export const spills = spilling(
+export const spills = spillingWorkload(
   'spills',
   'run batch jobs with so little memory that they spill to disk, and cancel some of them',
-  FOLDING,
+  SPILLING_JOBS,
 );
 
-export const lineages = spilling(
+export const lineages = spillingWorkload(
   'lineages',
   'run batch jobs that spill to disk, including a graph search that uses union, distinct, take and checkpoints',
-  [...FOLDING, ...new Array<string>(4).fill('reachable')],
+  [...SPILLING_JOBS, ...new Array<string>(4).fill('reachable')],
 );
 
 const ODD_SUMMARY =
   'run batch jobs that spill to disk, on several files with empty, long and repeated lines and mixed line endings';
-const ODD_NAMES = [...FOLDING, 'frequent', 'frequent', 'frequent'];
+const ODD_NAMES = [...SPILLING_JOBS, 'frequent', 'frequent', 'frequent'];
 
-export const oddSpills = spilling('odd-spills', ODD_SUMMARY, ODD_NAMES, oddJob);
+export const oddSpills = spillingWorkload('odd-spills', ODD_SUMMARY, ODD_NAMES, 'odd');
 
-export const oddLineages = spilling(
+export const oddLineages = spillingWorkload(
   'odd-lineages',
   `${ODD_SUMMARY}, and with small caches`,
   [...ODD_NAMES, 'reachable', 'page-rank'],
-  oddJob,
+  'odd',
 );

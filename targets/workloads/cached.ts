@@ -1,9 +1,9 @@
 /**
- * Registers behind a cache. Reads may be stale, but only by a limited time. So the final reads wait until every old
- * value must be gone. Each of them must then give the latest value, or miss. A cache that reads through to a store
- * has no misses that a client could see, so there a null is a lost write.
+ * Registers behind a cache. Reads may be stale, but only for a limited time. The final reads wait for that time, and
+ * must then return the latest value or miss. A cache that reads through to a store has no visible misses, so there a
+ * null is a lost write.
  *
- * A client names the node that had the value as the node of its read. So checkers see which reads reached the store.
+ * A client reports the node that had the value as the node of its read. So checkers see which reads reached the store.
  */
 import type { Cache } from '../../checkers/caching/cache.ts';
 import { caching, herd } from '../../checkers/caching/misses.ts';
@@ -36,8 +36,8 @@ export const MAX_STALENESS_MS = 1000;
 /** How long the cache promises to send no second client to the store for a key. */
 export const LEASE_MS = 300;
 /**
- * With these limits, the cache promises to spare the store. The largest value leaves little room, and a server that is
- * cut off for some seconds misses too many changes.
+ * If its limits are at least these, the cache must serve repeated reads without the store. With smaller ones, the
+ * largest value evicts the others, or a server that is cut off for some seconds misses too many changes.
  */
 export const ROOM = { keysMax: 1000, bytesMax: 3_000_000, changesMax: 16 };
 
@@ -53,7 +53,7 @@ const updates = fromFunction((index, { random }) =>
 
 const staleness = boundedStaleness({ maxStalenessMs: MAX_STALENESS_MS });
 
-const readInTheEnd = (keys: readonly Json[]): Generator =>
+const finalReads = (keys: readonly Json[]): Generator =>
   sequence(sleep(MAX_STALENESS_MS), readEveryKey(keys));
 
 /** The options of `cached.with()`. */
@@ -74,7 +74,7 @@ function createCached(options: CachedOptions): Workload {
     summary: `read and write keys through a cache; reads may be up to a second stale, ${rule}`,
     ...readsAndWrites,
     generator: (given) => onManyKeys(given, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
-    finalGenerator: ({ keys }) => readInTheEnd(keys),
+    finalGenerator: ({ keys }) => finalReads(keys),
     checkers: [boundedStaleness({ maxStalenessMs: MAX_STALENESS_MS, mayMiss }), durability({ mayMiss })],
   };
 }
@@ -94,32 +94,31 @@ export function ttlOf(key: Json): number | undefined {
 
 const TTLS_MS = [200, 700, 30_000];
 const CHANGE_SHARE = 0.2;
-/** So often in the end do all clients ask for a new key together. Then no fault can excuse a miss. */
+/** How often, after the faults, all clients ask for one missing key at once. */
 const HERDS = 6;
 const GET = { f: 'get', value: null };
 
-const steady = fromFunction((index) => (index === 0 ? { f: 'write', value: index } : GET));
-const changing = fromFunction((index, { random }) => {
+const writtenOnce = fromFunction((index) => (index === 0 ? { f: 'write', value: index } : GET));
+const changedOften = fromFunction((index, { random }) => {
   if (index > 0 && !random.chance(CHANGE_SHARE)) return GET;
   return random.chance(1 / 2) ? { f: 'write', value: index } : { f: 'delete', value: null };
 });
 
 /** Keys that many clients use for a short time. Every second one is written only once. */
-const passing = (options: WorkloadOptions): Generator =>
-  onManyKeys(
-    options,
-    (index) => ({ updates: index % 2 === 0 ? steady : changing, reads: repeat(op('get')) }),
-    {
-      keyOf: (index) => [{ ttlMs: TTLS_MS[index % TTLS_MS.length] }, index],
-      operations: OPERATIONS_PER_KEY,
-    },
-  );
+function shortLivedKeys(options: WorkloadOptions): Generator {
+  const keyOf = (index: number): Json => [{ ttlMs: TTLS_MS[index % TTLS_MS.length] }, index];
+  const operations = (index: number): KeyedOperations => ({
+    updates: index % 2 === 0 ? writtenOnce : changedOften,
+    reads: repeat(op('get')),
+  });
+  return onManyKeys(options, operations, { keyOf, operations: OPERATIONS_PER_KEY });
+}
 
 /** One client uses a few keys for so long that they move to another server and back. */
-const LASTING = { keys: 12, operations: 1000, gapMs: 20 };
-const lasting = fromFunction((index, { random }) => {
-  // With this name, five of the first keys go to n6 when it joins.
-  const key = ['long', Math.floor(index / LASTING.operations), random.int(LASTING.keys)];
+const LONG_LIVED = { keys: 12, operations: 1000, gapMs: 20 };
+const longLivedKeys = fromFunction((index, { random }) => {
+  // With the prefix 'long', five of the first keys hash to n6, and so move when that node joins.
+  const key = ['long', Math.floor(index / LONG_LIVED.operations), random.int(LONG_LIVED.keys)];
   return random.chance(CHANGE_SHARE) ? { f: 'write', key, value: index } : { ...GET, key };
 });
 
@@ -128,12 +127,11 @@ const cache: Cache = {
   ttlOf,
   leaseMs: LEASE_MS,
   maxStalenessMs: MAX_STALENESS_MS,
-  // The store logs the options of the run, which a search may have drawn.
-  hasRoom: ({ n1: log = [] }) =>
-    !log.some(
-      (entry) =>
-        entry.event === 'limits' && Object.entries(ROOM).some(([name, least]) => Number(entry[name]) < least),
-    ),
+  // The store logs the limits of the run, which a search may have lowered.
+  hasRoom({ n1: log = [] }) {
+    const limits = log.filter(({ event }) => event === 'limits');
+    return Object.entries(ROOM).every(([name, min]) => !limits.some((entry) => Number(entry[name]) < min));
+  },
 };
 
 export const expiring: Workload = {
@@ -145,22 +143,20 @@ export const expiring: Workload = {
     get: '{ key } reads the key; fails unless the cache returns the value or a lease token for fetching it',
     delete: '{ key } removes the value',
   },
-  generator: (options) =>
-    reserve(
-      [[1, delay(LASTING.gapMs, lasting)]],
-      passing({ ...options, concurrency: options.concurrency - 1 }),
-    ),
-  finalGenerator: ({ keys }) =>
-    phases(
-      readInTheEnd(keys),
-      onKey('herd', phases(...Array.from({ length: HERDS }, () => eachThread(op('get'))))),
-    ),
+  generator(options) {
+    const otherClients = shortLivedKeys({ ...options, concurrency: options.concurrency - 1 });
+    return reserve([[1, delay(LONG_LIVED.gapMs, longLivedKeys)]], otherClients);
+  },
+  finalGenerator({ keys }) {
+    const herds = Array.from({ length: HERDS }, () => eachThread(op('get')));
+    return phases(finalReads(keys), onKey('herd', phases(...herds)));
+  },
   checkers: [staleness, durability().ignoring('get'), timeToLive(cache), caching(cache), herd(cache)],
 };
 
 /** Large values cost much time, so only two keys have them. In a cluster of five, the two share a cache server. */
 const LARGE_KEYS = [1, 12];
-/** The quotes count too. */
+/** The limit applies to the JSON text, which includes two quotes. */
 const LARGEST = VALUE_BYTES_MAX - 2;
 
 const burst = {

@@ -1,6 +1,6 @@
 /**
- * Fits a workload to the commit protocols. After the faults, clients first wait until all nodes know the outcome of all
- * transactions, and each run is checked for atomic commitment.
+ * Adapts a workload to the commit protocols. After the faults, clients first wait until all nodes know the outcome of
+ * all transactions. Each run is also checked for atomic commitment.
  */
 import { atomicCommitment } from '../../checkers/commit/atomic-commitment.ts';
 import type { WorkloadChecker } from '../../checkers/common/known-functions.ts';

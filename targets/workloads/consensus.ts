@@ -8,11 +8,10 @@ import { fromFunction } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { numbered, readEveryKey, updateAndRead } from './keys.ts';
 
-/** A new instance begins after this many operations. */
 const OPERATIONS_PER_INSTANCE = 8;
 /** The share of operations on the newest instance, and the number of older instances that split the rest equally. */
 const NEWEST_SHARE = 0.5;
-const OLDER = 12;
+const OLDER_INSTANCES = 12;
 const READ_SHARE = 0.25;
 
 export const consensus = defineWorkload({
@@ -33,9 +32,9 @@ export const consensus = defineWorkload({
   generator: ({ contention = 1, keyLife = 1 }) =>
     fromFunction((index, { random }) => {
       const newest = Math.floor(index / Math.max(2, OPERATIONS_PER_INSTANCE * keyLife));
-      const key = random.chance(NEWEST_SHARE ** (1 / contention))
-        ? newest
-        : Math.max(0, newest - 1 - random.int(OLDER));
+      // The exponent moves the share towards 1 as the contention grows.
+      const isOnNewest = random.chance(NEWEST_SHARE ** (1 / contention));
+      const key = isOnNewest ? newest : Math.max(0, newest - 1 - random.int(OLDER_INSTANCES));
       return random.chance(READ_SHARE)
         ? { f: 'read', key, value: null }
         : { f: 'propose', key, value: index };

@@ -23,13 +23,13 @@ import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { WorkloadOptions } from '../../harness/run/target/workload.ts';
 import { limitKeyLife } from './key-life.ts';
+import { numberedKeys } from './keys.ts';
 
 /** Limits the size of a resource's value, which grows with each update and is read whole. */
 const OPERATIONS_PER_LOCK = 150;
-/** Clients that compete for the same lock. */
 export const CONTENDERS = 3;
 const PROCESSES_PER_LOCK = 30;
-/** Under heavier contention, a lock on several servers can rightly remain without a holder for long. */
+/** Under heavier contention, even a correct lock on several servers can remain without a holder for long. */
 const CONTENTION_MAX = 2;
 
 const ATTEMPT_GAP_MS = 200;
@@ -37,25 +37,25 @@ const ATTEMPT_GAP_MS = 200;
 /** The time in which an abandoned lock must become free: the longest lease of any target, plus a margin. */
 export const RELEASED_WITHIN_MS = 8000;
 
-/**
- * How long a client thinks between its read and its write, in lengths of a lease: usually a moment, sometimes
- * past the end of the lease.
- */
-export function thought(random: Random): JsonObject {
+/** Picks a think time: usually none, sometimes a part of the lease, and sometimes about a whole lease or more. */
+export function pickThinkTime(random: Random): JsonObject {
   const draw = random.next();
   if (draw < 0.6) return { think: 0 };
   const [low, high] = draw < 0.85 ? [0.01, 0.6] : [0.9, 1.6];
   return { think: Math.round(100 * random.between(low, high)) / 100 };
 }
 
-/** The number of clients on a key that usually has this many. A search leaves at least two, so that they compete. */
-export function contendersOf({ concurrency, contention = 1 }: WorkloadOptions, usual: number): number {
-  return Math.min(concurrency, Math.max(2, Math.round(usual * Math.min(contention, CONTENTION_MAX))));
+/** Scales a number of contenders by the run's contention. At least two remain, so that they compete. */
+export function countContenders(
+  { concurrency, contention = 1 }: WorkloadOptions,
+  defaultCount: number,
+): number {
+  return Math.min(concurrency, Math.max(2, Math.round(defaultCount * Math.min(contention, CONTENTION_MAX))));
 }
 
 /**
- * Lets each group of contenders run these operations on one key for a while. A search cannot shorten that time: the
- * final operations wait for each lock, so they could not visit many more.
+ * Lets each group of contenders run these operations on one key for a while. A `keyLife` below 1 has no effect,
+ * because the final operations wait for each lock, and have no time for many more locks.
  */
 export function byContenders(
   options: WorkloadOptions,
@@ -63,22 +63,15 @@ export function byContenders(
   contenders = CONTENDERS,
 ): Generator {
   const life = Math.round(OPERATIONS_PER_LOCK * Math.max(1, options.keyLife ?? 1));
-  return concurrentKeys(
-    contendersOf(options, contenders),
-    (index) => index,
-    () => processLimit(PROCESSES_PER_LOCK, limitKeyLife(life, operations)),
-  );
+  const onOneLock = (): Generator => processLimit(PROCESSES_PER_LOCK, limitKeyLife(life, operations));
+  return concurrentKeys(countContenders(options, contenders), numberedKeys, onOneLock);
 }
 
-/**
- * Repeats the generator's first operation, drawn anew each time, until one succeeds. There are `gapMs`
- * between two attempts, and any client can make them.
- */
+/** Repeats the generator's first operation every `gapMs`, on any client and with new values, until one succeeds. */
 export function attempts(generator: Generator, gapMs = ATTEMPT_GAP_MS): Generator {
   return untilOk(delay(gapMs, repeat(generator)));
 }
 
-/** One turn of a holder: acquires the lock, works, and usually releases it. */
 export function holdLock(acquire: Generator, work: Generator): Generator {
   return sequence(
     untilOk(repeat(acquire)),
@@ -88,14 +81,12 @@ export function holdLock(acquire: Generator, work: Generator): Generator {
   );
 }
 
-/** The final operations wait for each lock, so a run in steps uses only this many. */
+/** The final operations wait for each lock, so a search in steps uses only this many. */
 const LOCKS_IN_STEPS = 5;
 
 /**
- * Lets a search in steps use locks. An `acquire` is also their read, because it succeeds at a node that has forgotten
- * the holder.
- *
- * @param holding what a client does after it has acquired a lock
+ * Offers locks to a search in steps. `acquire` also serves as the read, because it wrongly succeeds at a node that has
+ * forgotten the holder. `holding` is what a client does after it has acquired a lock.
  */
 export function withLockSteps(generator: Generator, holding: Generator): Generator {
   const acquires = repeat(op('acquire'));
@@ -107,7 +98,6 @@ export function withLockSteps(generator: Generator, holding: Generator): Generat
   }));
 }
 
-/** Mean time between two queries of an observer. */
 const OBSERVER_GAP_MS = 60;
 
 /** One client repeats the query, unless it is the only one. Each of the others runs its own copy of `work`. */

@@ -1,10 +1,7 @@
 /**
- * Leader elections. Candidates campaign, and the winner writes to a resource that only the leader may change.
- * It leads until it resigns, forgets to, or sleeps past the end of its session; then the next candidate
- * leads. Other clients ask for the leader.
- *
- * Leadership is a lock, so the same checks apply. In addition, the leaders that observers see must never go
- * back to an earlier one.
+ * Leader elections. Candidates campaign, and the winner writes to a resource until it resigns or its session expires.
+ * Other clients ask who leads. Leadership is a lock, so the checkers of locks apply. In addition, an observer must
+ * never see an earlier leader after a later one.
  */
 import { leaderObservations } from '../../checkers/coordination/leader-observations.ts';
 import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
@@ -24,31 +21,28 @@ import {
   weightedMix,
 } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target/workload.ts';
-import { attempts, byContenders, RELEASED_WITHIN_MS, thought, withObserver } from './contention.ts';
+import { attempts, byContenders, RELEASED_WITHIN_MS, pickThinkTime, withObserver } from './contention.ts';
+import { READ_RESOURCE, UPDATE_RESOURCE } from './lock.ts';
 
 /** The candidates of one election, and one observer. */
 const CONTENDERS = 4;
 
-const update = op('update', thought);
-const look = op('leader');
+const update = op('update', pickThinkTime);
+const queryLeader = op('leader');
 
-/** One candidate: campaigns, leads, and usually resigns. */
 const leading: Generator = cycle(
   sequence(
     untilOk(repeat(op('campaign'))),
     update,
-    once(weightedMix([3, update], [2, op('renew')], [2, look])),
+    once(weightedMix([3, update], [2, op('renew')], [2, queryLeader])),
     once(weightedMix([5, op('resign')], [1, update])),
   ),
 );
 
-/**
- * After the faults are healed, one client completes every step of a leader, in case the faults left no time
- * for it.
- */
-const lastly: Generator = sequence(
+/** After the faults, one client performs every operation of a leader, in case the faults left no time for that. */
+const finalOperations: Generator = sequence(
   attempts(op('campaign')),
-  attempts(look),
+  attempts(queryLeader),
   op('update', { think: 0 }),
   op('renew'),
   attempts(op('read')),
@@ -66,14 +60,12 @@ export const election: Workload = {
       'fencing token; the leadership lasts for `untilMs` ms after its request',
     renew: "{ key } extends the client's leadership; returns { token, untilMs }",
     resign: "{ key } gives up the client's leadership",
-    update:
-      '{ key, value: { think } } reads the resource, waits `think` times the lease time, and ' +
-      'writes; returns { id, token, base, version }',
+    update: UPDATE_RESOURCE,
     leader: '{ key } returns { leader, token }, both null if there is no leader',
-    read: '{ key } returns the resource: { value, version, effects }',
+    read: READ_RESOURCE,
   },
-  generator: (options) => byContenders(options, withObserver(look, leading), CONTENDERS),
+  generator: (options) => byContenders(options, withObserver(queryLeader, leading), CONTENDERS),
   progressGenerator: () => onKey('progress', attempts(op('campaign'))),
-  finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
+  finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => finalOperations),
   checkers: [mutualExclusion, leaderObservations, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],
 };

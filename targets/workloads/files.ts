@@ -13,26 +13,26 @@ import {
   sequence,
   untilOk,
   concurrentKeys,
+  type Generator,
 } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target/workload.ts';
 import { large } from '../lib/large-values.ts';
 import { onManyKeys, updateAndRead } from './keys.ts';
 
 const PATHS = ['/a', '/a/x', '/a/y', '/b', '/b/x', '/c'];
-/** The whole tree. */
 const ROOT = { path: '' };
 const FUNCTIONS = ['write', 'write', 'upload', 'rename', 'rename', 'remove', 'list', 'read'];
 /** A large file has several chunks in a test. Each costs a transfer to three servers, so few files are large. */
 const LARGE = { share: 0.2, bytes: [20_000, 50_000] };
 const SMALL_BYTES = 100;
-/** Few, because each operation with an unknown outcome doubles the orders that the checker must try. */
+/** The limits are low, because each operation with an unknown outcome doubles the orders that the checker must try. */
 const PER_KEY = { operations: 60, processes: 10 };
 
 function content(id: number, bytes: number): { text: string; length: number } {
   return { text: large(id, bytes), length: bytes };
 }
 
-function argumentOf(f: string, index: number, random: Random): Json {
+function pickArgument(f: string, index: number, random: Random): Json {
   const path = (): string => random.pick(PATHS);
   if (f === 'rename') return { moves: Array.from({ length: 1 + random.int(2) }, () => [path(), path()]) };
   if (f === 'list') return { path: random.pick([ROOT.path, path()]) };
@@ -43,6 +43,12 @@ function argumentOf(f: string, index: number, random: Random): Json {
 
 const listAll = repeat(op('list', ROOT));
 
+const randomCalls = (functions: readonly string[]): Generator =>
+  fromFunction((index, { random }) => {
+    const f = random.pick(functions);
+    return { f, value: pickArgument(f, index, random) };
+  });
+
 export const files: Workload = {
   name: 'files',
   summary:
@@ -51,16 +57,7 @@ export const files: Workload = {
   generator: (options) =>
     onManyKeys(
       options,
-      () => ({
-        updates: fromFunction((index, { random }) => {
-          const f = random.pick(FUNCTIONS);
-          return { f, value: argumentOf(f, index, random) };
-        }),
-        reads: fromFunction((index, { random }) => {
-          const f = random.pick(['list', 'read']);
-          return { f, value: argumentOf(f, index, random) };
-        }),
-      }),
+      () => ({ updates: randomCalls(FUNCTIONS), reads: randomCalls(['list', 'read']) }),
       PER_KEY,
     ),
   progressGenerator: () =>
@@ -75,7 +72,7 @@ export const files: Workload = {
   checkers: [linearizable(model)],
 };
 
-/** Sizes at the borders of the chunks and blocks that a test uses, and beside them. */
+/** Sizes at and next to the boundaries of the chunks and blocks that a test uses. */
 const ODD_BYTES = [0, 0, 99, 100, 256, 257, 1000, 4000, 4001, 8192, 16_383, 16_384, 20_000];
 const PIECE_BYTES = [2000, 2048, 3999, 4001, 8192, 16_383];
 /** Fewer names, so that most reads find a file. */
@@ -87,11 +84,16 @@ const ODD = {
 function oddOperation(f: string, index: number, random: Random): { f: string; value: Json } {
   const path = random.pick(ODD.paths);
   if (f === 'read') return { f, value: { path, pieceBytes: random.pick(PIECE_BYTES) } };
-  if (f !== 'write' && f !== 'upload') return { f, value: argumentOf(f, index, random) };
+  if (f !== 'write' && f !== 'upload') return { f, value: pickArgument(f, index, random) };
   const bytes = random.pick(ODD_BYTES);
   const file = bytes === 0 ? { text: '', length: 0 } : content(index, bytes);
   return { f, value: { path, ...file, ...(f === 'upload' && { repeats: random.chance(0.5) }) } };
 }
+
+const oddOperations = {
+  updates: fromFunction((index, { random }) => oddOperation(random.pick(ODD.functions), index, random)),
+  reads: fromFunction((index, { random }) => oddOperation('read', index, random)),
+};
 
 export const pieces: Workload = {
   ...files,
@@ -103,13 +105,5 @@ export const pieces: Workload = {
     upload: 'writes a file in several pieces; with { repeats: true }, sends each piece twice',
     read: '{ path, pieceBytes } reads the file in ranges of pieceBytes bytes, and returns its whole content',
   },
-  generator: (options) =>
-    onManyKeys(
-      options,
-      () => ({
-        updates: fromFunction((index, { random }) => oddOperation(random.pick(ODD.functions), index, random)),
-        reads: fromFunction((index, { random }) => oddOperation('read', index, random)),
-      }),
-      PER_KEY,
-    ),
+  generator: (options) => onManyKeys(options, () => oddOperations, PER_KEY),
 };

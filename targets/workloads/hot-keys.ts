@@ -1,8 +1,7 @@
 /**
  * Requests for a load balancer. Many clients ask for one popular key, and the others for any key. A balancer that
- * always sends a key to the same backend overloads the backend of the popular one.
- *
- * The popular key changes now and then, so that the load moves among the backends.
+ * always sends a key to the same backend overloads the backend of the popular one. The popular key changes now and
+ * then, so that the load moves among the backends.
  */
 import { loadBalance } from '../../checkers/placement/load-balance.ts';
 import { placement } from '../../checkers/placement/placement.ts';
@@ -19,12 +18,11 @@ import { numbered, retried } from './keys.ts';
 /** The bound for loads: no backend may have more than 1 + ε times the mean. */
 export const EPSILON = 0.25;
 const KEYS = 1000;
-const POPULAR = 0.7;
-/** The popular key changes after this many requests. */
+const POPULAR_SHARE = 0.7;
 const POPULAR_FOR = 50;
 
-function keyOf(index: number, random: Random, { contention = 1, keyLife = 1 }: WorkloadOptions): string {
-  const isPopular = random.next() < POPULAR ** (1 / contention);
+function pickKey(index: number, random: Random, { contention = 1, keyLife = 1 }: WorkloadOptions): string {
+  const isPopular = random.next() < POPULAR_SHARE ** (1 / contention);
   return isPopular ? `popular/${Math.floor(index / (POPULAR_FOR * keyLife))}` : `key/${random.int(KEYS)}`;
 }
 
@@ -35,7 +33,7 @@ export const hotKeys: Workload = {
     request: '{ value: key } sends a request through the load balancer; returns { backend, cached }',
   },
   generator: (options) =>
-    fromFunction((index, { random }) => ({ f: 'request', value: keyOf(index, random, options) })),
+    fromFunction((index, { random }) => ({ f: 'request', value: pickKey(index, random, options) })),
   progressGenerator: () => retried(repeat(op('request', 'progress'))),
   checkers: [
     loadBalance({ epsilon: EPSILON }),
@@ -47,7 +45,7 @@ export const hotKeys: Workload = {
 /** Large bodies cost much time, so they come in a few bursts, which begin with these requests. */
 const BURSTS = [10, 300];
 const BURST_LENGTH = 3;
-/** The quotes count too. */
+/** The limit applies to the JSON text, which includes two quotes. */
 const LARGEST = VALUE_BYTES_MAX - 2;
 
 export const bodies: Workload = {
@@ -60,10 +58,9 @@ export const bodies: Workload = {
   generator: (options) =>
     fromFunction((index, { random }) => {
       const isLarge = BURSTS.some((first) => index >= first && index < first + BURST_LENGTH);
-      const body = isLarge
-        ? large(index, index % BURST_LENGTH === 0 ? LARGEST : LARGEST / 2)
-        : { number: index };
-      return { f: 'send', key: keyOf(index, random, options), value: body };
+      const bytes = index % BURST_LENGTH === 0 ? LARGEST : LARGEST / 2;
+      const body = isLarge ? large(index, bytes) : { number: index };
+      return { f: 'send', key: pickKey(index, random, options), value: body };
     }),
   progressGenerator: () => onKey('progress', retried(numbered('send'))),
   checkers: [...hotKeys.checkers, ownAnswer(beginningOf)],

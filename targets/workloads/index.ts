@@ -1,7 +1,4 @@
-/**
- * The registry of the workloads that targets share, one line each. A target lists those whose operations its
- * client implements.
- */
+/** The entry point `splitbrain/workloads`, and the registry of the workloads that targets share. */
 import type { Workload } from '../../harness/run/target/workload.ts';
 import { append } from './append.ts';
 import { backgroundJobs } from './application/background-jobs.ts';

@@ -1,9 +1,9 @@
 /**
- * Producers and unreliable workers at a task queue. Workers fail, vanish, and acknowledge after their time-out, so
- * retries and fencing are at work even without faults. Producers and workers take turns at being faster: priorities
- * show only in a long queue, and a job that is early or late shows best in an empty one.
+ * Producers and unreliable workers at a task queue. Workers fail, vanish, and acknowledge after their timeout, so
+ * retries and fencing happen even without faults. Submissions and work alternate, because priorities show only in a
+ * long queue, and a job that runs early or late shows best in an empty one.
  *
- * `job-control` adds an operator, and a network that delivers copies of requests long after they were answered.
+ * `job-control` adds an operator's requests, and copies of requests that arrive long after they were answered.
  */
 import {
   jobCancel,
@@ -18,7 +18,7 @@ import { jobEffects, jobsKept } from '../../checkers/computation/scheduler/outco
 import type { Shift, Spec, Submission } from '../../checkers/computation/scheduler/records.ts';
 import { jobTiming, queueClock } from '../../checkers/computation/scheduler/timing.ts';
 import { fromFunction, op, phases, repeat, timeLimit } from '../../harness/generator/index.ts';
-import type { Json } from '../../harness/base/json.ts';
+import type { Invocation } from '../../harness/client/client.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { Workload } from '../../harness/run/target/workload.ts';
 import { retried } from './keys.ts';
@@ -28,8 +28,9 @@ const ROUND = { operations: 40, submissions: 12 };
 const VISIBILITY_MS = 200;
 /** Limits for the final drain. Its time limit leaves room for the audit that follows. */
 const DRAIN = { perClient: 3, limitMs: 5000 };
+const FAILING_CALL = { function: 'sum', input: 'no list' };
 
-function policy(random: Random): Partial<Spec> {
+function pickPolicy(random: Random): Partial<Spec> {
   return {
     priority: random.int(4),
     visibilityMs: VISIBILITY_MS,
@@ -45,17 +46,17 @@ function addition(number: number): Omit<Submission, 'id'> {
 
 function submission(index: number, random: Random): Submission {
   const earlier = Array.from({ length: index % ROUND.operations }, (_, back) => `job ${index - 1 - back}`);
-  const call = random.chance(0.8) ? addition(index) : { function: 'sum', input: 'no list' };
-  return {
-    id: `job ${index}`,
-    ...policy(random),
-    ...(random.chance(0.3) ? { after: random.shuffle(earlier).slice(0, 1 + random.int(3)) } : {}),
-    ...(random.chance(0.2) ? { delayMs: random.int(1000) } : {}),
-    ...(random.chance(0.1) ? call : {}),
-  };
+  const call = random.chance(0.8) ? addition(index) : FAILING_CALL;
+  const job = { id: `job ${index}`, ...pickPolicy(random) };
+  const dependencies = random.chance(0.3)
+    ? { after: random.shuffle(earlier).slice(0, 1 + random.int(3)) }
+    : {};
+  const delay = random.chance(0.2) ? { delayMs: random.int(1000) } : {};
+  const hasFunction = random.chance(0.1);
+  return { ...job, ...dependencies, ...delay, ...(hasFunction && call) };
 }
 
-function shift(index: number, random: Random): Shift {
+function pickWork(index: number, random: Random): Shift {
   const isSlow = random.chance(0.2);
   return {
     token: `work ${index}`,
@@ -65,31 +66,27 @@ function shift(index: number, random: Random): Shift {
   };
 }
 
-/** Ways to write "always" in the fields after the seconds. With a day and a weekday, one of them has to match. */
-const ALWAYS = [
+/** Cron fields, after the seconds, that match at all times. If both are given, the day or the weekday must match. */
+const ALWAYS_FIELDS = [
   '0-59 0-23 1-31 jan-dec sun-sat',
   '* * * 1-12 1-7',
   '*/1 * 1-31 * MON',
   '0-29,30-59 * 31 * 0-6',
 ];
 
-/** Another expression for the same occurrences. */
-function spelling(everySeconds: number, random: Random): string {
+/** A random cron expression that means "every `everySeconds` seconds". */
+function pickCron(everySeconds: number, random: Random): string {
   const step = `/${everySeconds}`;
-  return `${random.pick([`*${step}`, `0-59${step}`, `0,${everySeconds}-59${step}`])} ${random.pick(ALWAYS)}`;
+  return `${random.pick([`*${step}`, `0-59${step}`, `0,${everySeconds}-59${step}`])} ${random.pick(ALWAYS_FIELDS)}`;
 }
 
-/** @param isSearch whether a search has drawn the clients' habits */
-function operation(
-  index: number,
-  random: Random,
-  isSearch: boolean,
-): { readonly f: string; readonly value: Json } {
+/** Only the runs of a search write schedules as cron expressions. */
+function pickOperation(index: number, random: Random, isSearch: boolean): Invocation {
   if (index % ROUND.operations < ROUND.submissions) return { f: 'submit', value: submission(index, random) };
-  if (random.chance(0.98)) return { f: 'work', value: shift(index, random) };
+  if (random.chance(0.98)) return { f: 'work', value: pickWork(index, random) };
   const recurs = { everySeconds: 1 + random.int(2), times: 1 + random.int(4) };
-  const spelt = isSearch ? { ...recurs, cron: spelling(recurs.everySeconds, random) } : recurs;
-  return { f: 'submit', value: { id: `cron ${index}`, recurs: spelt, ...policy(random) } };
+  const schedule = isSearch ? { ...recurs, cron: pickCron(recurs.everySeconds, random) } : recurs;
+  return { f: 'submit', value: { id: `cron ${index}`, recurs: schedule, ...pickPolicy(random) } };
 }
 
 export const jobs: Workload = {
@@ -109,8 +106,10 @@ export const jobs: Workload = {
     audit:
       'returns the records of all jobs and recurring jobs that the queue still stores: { moment, jobs, schedules }',
   },
-  generator: ({ contention, keyLife }) =>
-    fromFunction((index, { random }) => operation(index, random, (contention ?? keyLife) !== undefined)),
+  generator({ contention, keyLife }) {
+    const isSearch = contention !== undefined || keyLife !== undefined;
+    return fromFunction((index, { random }) => pickOperation(index, random, isSearch));
+  },
   // `run` proves progress, because its job must be submitted, dispatched, run and acknowledged.
   progressGenerator: () => {
     const attempts = fromFunction((index) => ({
@@ -127,7 +126,7 @@ export const jobs: Workload = {
   checkers: [jobsKept, jobEffects, jobDependencies, jobPriority, jobTiming, queueClock],
 };
 
-/** What follows the submissions of a round. Fixed places, so that even a short run has every operation. */
+/** The operator's requests by their position in a round. The positions are fixed, so a short run has them all. */
 const CONTROLS: Readonly<Partial<Record<number, string>>> = {
   12: 'schedule',
   13: 'run',
@@ -149,35 +148,39 @@ const SCHEDULES = [5, 5, 1, 3].map((times, number) => ({
   recurs: { everySeconds: 1, times },
   visibilityMs: VISIBILITY_MS,
 }));
-/** Near the limit on inputs. */
+/** This input is just below the size limit. */
 const LARGE_INPUT = 'x'.repeat(16_000);
 
-function controlled(index: number, random: Random): { readonly f: string; readonly value: Json } {
-  const [round, place] = [Math.floor(index / ROUND.operations), index % ROUND.operations];
-  const f = CONTROLS[place] ?? (place < ROUND.submissions ? 'submit' : 'work');
+function pickControlOperation(index: number, random: Random): Invocation {
+  const round = Math.floor(index / ROUND.operations);
+  const position = index % ROUND.operations;
+  const f = CONTROLS[position] ?? (position < ROUND.submissions ? 'submit' : 'work');
   switch (f) {
     case 'submit': {
       const job = { ...submission(index, random), attemptsMax: 1 + random.int(3) };
       // The first job of a round always fails, so there are dead letters, and jobs that die with them.
-      if (place === 0) return { f, value: { id: job.id, function: 'sum', input: 'no list', attemptsMax: 1 } };
+      if (position === 0) return { f, value: { id: job.id, ...FAILING_CALL, attemptsMax: 1 } };
       // Some of these times are already past.
-      if (place % 4 === 1) return { f, value: { ...job, inMs: random.int(1000) - 200 } };
+      if (position % 4 === 1) return { f, value: { ...job, inMs: random.int(1000) - 200 } };
       return { f, value: random.chance(0.01) ? { input: LARGE_INPUT, ...job } : job };
     }
     case 'run':
       return { f, value: { id: `sum ${index}`, priority: 100, visibilityMs: 500, ...addition(index) } };
     case 'work':
-      return { f, value: shift(index, random) };
+      return { f, value: pickWork(index, random) };
     case 'cancel':
-      return { f, value: { id: `job ${index - place + random.int(ROUND.submissions)}` } };
+      return { f, value: { id: `job ${index - position + random.int(ROUND.submissions)}` } };
     case 'reuse':
       return { f, value: random.pick(['submit', 'schedule']) };
     case 'schedule':
       return { f, value: SCHEDULES[round % SCHEDULES.length] };
     case 'unschedule':
       return { f, value: { id: SCHEDULES[Math.max(0, round - random.int(3)) % SCHEDULES.length].id } };
+    case 'inspect':
+      return { f, value: null };
     default:
-      return { f, value: f === 'inspect' ? null : random.next() };
+      // `retry` and `resend` take a relative position in a list.
+      return { f, value: random.next() };
   }
 }
 
@@ -204,7 +207,7 @@ export const jobControl: Workload = {
     inspect:
       'returns the IDs of dead-letter jobs and schedules, and the job counts: { dead, schedules, summary }',
   },
-  generator: () => fromFunction((index, { random }) => controlled(index, random)),
+  generator: () => fromFunction((index, { random }) => pickControlOperation(index, random)),
   mayFail: ['retry', 'resend', 'reuse'],
   checkers: [...jobs.checkers, jobCancel, jobRetry, jobSchedules, jobCopies, jobIds, jobLists],
 };

@@ -1,6 +1,6 @@
 /**
- * Limits the operations on one key. Nodes refuse many requests during a failover. If those requests used up the key,
- * the clients would read only unwritten keys from the new leader, and would miss lost writes.
+ * Limits the operations on one key, not counting those that fail. Nodes reject many requests during a failover. If
+ * those counted, clients would move on to unwritten keys before the new leader serves, and would miss lost writes.
  */
 import {
   type Generator,
@@ -12,30 +12,30 @@ import {
 } from '../../harness/generator/index.ts';
 import type { Operation } from '../../harness/history/operation.ts';
 
-class UnrefusedLimit extends Wrapper {
-  readonly #left: number;
+class KeyLife extends Wrapper {
+  readonly #remaining: number;
 
-  constructor(inner: Generator, left: number) {
+  constructor(inner: Generator, remaining: number) {
     super(inner);
-    this.#left = left;
+    this.#remaining = remaining;
   }
 
   next(context: GeneratorContext): Step {
-    if (this.#left === 0) return undefined;
+    if (this.#remaining === 0) return undefined;
     const step = this.inner.next(context);
     if (!isOperation(step)) return this.rewrap(step);
-    return { operation: step.operation, next: new UnrefusedLimit(step.next, this.#left - 1) };
+    return { operation: step.operation, next: new KeyLife(step.next, this.#remaining - 1) };
   }
 
   override update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
     const inner = this.inner.update(context, event, thread);
-    return event.type === 'fail' ? new UnrefusedLimit(inner, this.#left + 1) : this.replaceInner(inner);
+    return event.type === 'fail' ? new KeyLife(inner, this.#remaining + 1) : this.replaceInner(inner);
   }
 
   protected around(inner: Generator): Generator {
-    return new UnrefusedLimit(inner, this.#left);
+    return new KeyLife(inner, this.#remaining);
   }
 }
 
 export const limitKeyLife = (operations: number, generator: Generator): Generator =>
-  new UnrefusedLimit(generator, operations);
+  new KeyLife(generator, operations);

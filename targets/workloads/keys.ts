@@ -26,18 +26,17 @@ import { limitKeyLife } from './key-life.ts';
 const OPERATIONS_PER_KEY = 150;
 /** Limits the operations with unknown outcomes on a key. Each ends a process and makes checking harder. */
 const PROCESSES_PER_KEY = 20;
-/** The most clients on a key when a search sets the contention. Each further one makes checking much harder. */
-const CROWD_MAX = 8;
+/** The most clients on a key when the contention is set. Each further one makes checking much harder. */
+const CLIENTS_PER_KEY_MAX = 8;
 /** With fewer operations, a key would hardly be read after it was written. */
 const OPERATIONS_MIN = 12;
 
 /** Share of a key's clients that only read, if it has enough clients. */
-const READERS = 0.4;
+const READER_SHARE = 0.4;
 
 /**
- * Mean time between two reads of such a client, in milliseconds. A leader that was cut off answers reads at
- * once, but updates never. Without this pause, its readers would use up the key before another client has
- * written to it.
+ * Mean time between two reads of such a client. A leader that was cut off answers reads at once, but never updates.
+ * Without this pause, its readers would exhaust the key's operations before another client has written to it.
  */
 const READ_GAP_MS = 20;
 
@@ -46,22 +45,22 @@ export interface KeyedOperations {
   readonly updates: Generator;
   /** Reads only, without end. Default: whole reads. */
   readonly reads?: Generator;
-  /** The reads of a search in steps, in which a key has few operations. Default: `reads`. */
+  /** The reads for a search in steps. Default: `reads`. */
   readonly stepReads?: Generator;
 }
 
-/** How keys are named and used. */
 export interface KeyOptions {
   /** The key with this number. Default: the number itself. */
   readonly keyOf?: (index: number) => Json;
   readonly operations?: number;
-  /** Maximum number of clients on one key. */
   readonly threadsMax?: number;
   /** Number of processes on one key. An operation with an unknown outcome uses up its process. */
   readonly processes?: number;
 }
 
 const READS = repeat(op('read'));
+/** For `concurrentKeys`: the keys 0, 1, 2 and so on. */
+export const numberedKeys = (index: number): number => index;
 
 /**
  * Splits the clients between two keys at a time, and moves on to new keys after a while. Some clients only
@@ -75,11 +74,12 @@ export function onManyKeys(
   operationsOn: (index: number) => KeyedOperations,
   options: KeyOptions = {},
 ): Generator {
-  const { keyOf = (index: number): Json => index } = options;
+  const { keyOf = numberedKeys } = options;
   const generator = varyByPhase({
     options: typeof clients === 'number' ? { concurrency: clients } : clients,
     numberOf,
-    build: (asked, firstKey) => shareKeys(asked, (index) => keyOf(firstKey + index), operationsOn, options),
+    build: (workloadOptions, firstKey) =>
+      shareKeys(workloadOptions, (index) => keyOf(firstKey + index), operationsOn, options),
   });
   return steppable(generator, (index) => {
     const { reads = READS, stepReads = reads, ...others } = operationsOn(index);
@@ -87,36 +87,40 @@ export function onManyKeys(
   });
 }
 
+function countClientsPerKey({ concurrency, contention }: WorkloadOptions, processes: number): number {
+  const half = Math.ceil(concurrency / 2);
+  if (contention === undefined && half <= processes) return half;
+  const scaled = Math.round(Math.min(half, CLIENTS_PER_KEY_MAX) * (contention ?? 1));
+  // A group with more threads than processes could use no key at all.
+  return Math.min(scaled, CLIENTS_PER_KEY_MAX, processes);
+}
+
 function shareKeys(
-  asked: WorkloadOptions,
+  workloadOptions: WorkloadOptions,
   keyOf: (index: number) => Json,
   operationsOn: (index: number) => KeyedOperations,
   { operations = OPERATIONS_PER_KEY, processes = PROCESSES_PER_KEY, threadsMax = Infinity }: KeyOptions,
 ): Generator {
-  const usual = Math.ceil(asked.concurrency / 2);
-  // A group with more threads than processes could use no key at all.
-  const wanted =
-    asked.contention === undefined && usual <= processes
-      ? usual
-      : Math.min(Math.round(Math.min(usual, CROWD_MAX) * (asked.contention ?? 1)), CROWD_MAX, processes);
-  const threads = Math.max(1, Math.min(threadsMax, asked.concurrency, wanted));
-  const readers = Math.floor(threads * READERS);
+  const threads = Math.max(
+    1,
+    Math.min(threadsMax, workloadOptions.concurrency, countClientsPerKey(workloadOptions, processes)),
+  );
+  const readers = Math.floor(threads * READER_SHARE);
   return concurrentKeys(threads, keyOf, (key) => {
     const { updates, reads = READS } = operationsOn(numberOf(key));
     // The last group may be smaller than the others, and needs a writer too.
-    const shared = defer(({ threads: { length } }) =>
+    const withReaders = defer(({ threads: { length } }) =>
       length === 1
         ? updates
         : reserve([[Math.min(readers, length - 1), stagger(READ_GAP_MS, reads)]], updates),
     );
-    const mixed = readers === 0 ? updates : shared;
-    return processLimit(processes, limitKeyLife(lifeOf(operations, asked), mixed));
+    const mixed = readers === 0 ? updates : withReaders;
+    return processLimit(processes, limitKeyLife(scaleKeyLife(operations, workloadOptions), mixed));
   });
 }
 
-/** The number of operations on a key that usually gets this many. */
-function lifeOf(usual: number, { keyLife = 1 }: WorkloadOptions): number {
-  return Math.max(Math.min(usual, OPERATIONS_MIN), Math.round(usual * keyLife));
+function scaleKeyLife(operations: number, { keyLife = 1 }: WorkloadOptions): number {
+  return Math.max(Math.min(operations, OPERATIONS_MIN), Math.round(operations * keyLife));
 }
 
 /** The number in a key, which is either a number or a pair of kind and number. */
@@ -141,7 +145,7 @@ export function retried(attempts: Generator): Generator {
 
 /**
  * A successful update followed by a successful read, on a separate key. Together they prove that the store
- * makes progress. The update must not be a compare-and-set, which can rightly fail for ever.
+ * makes progress. The update must not be a compare-and-set, which can keep failing in a correct store.
  */
 export function updateAndRead(update: Generator, read: Generator = READS, key: Json = 'progress'): Generator {
   return onKey(key, sequence(retried(update), retried(read)));

@@ -1,15 +1,8 @@
 /**
- * Locks, and the resource that each lock guards. Clients acquire a lock, read the resource, think, write the
- * value with an addition, and release the lock. Some think for longer than their lease lasts, like a process
- * that was paused. Some never release the lock, like a process that died. So leases end while their holders
- * still work, and the resource must refuse those holders.
- *
- * The second workload does the same without a lock: its writes require that the version has not changed since
- * the read.
- *
- * checkers/locks/mutual-exclusion.ts and checkers/locks/effects.ts explain how the checkers judge the history. A target
- * needs a client that implements the operations; targets/lib/guarded-resource/lock-client.ts is one for all
- * locks.
+ * Locks, and the resource that each lock guards. Clients acquire a lock, read the resource, think, write the value with
+ * an addition, and release the lock. Some think for longer than their lease lasts, like a process that was paused. Some
+ * never release the lock, like a process that died. So leases end while their holders still work, and the resource must
+ * reject those holders. `optimistic` does the same with a version check in place of a lock.
  */
 import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
 import { fencing } from '../../checkers/locks/fencing.ts';
@@ -31,30 +24,25 @@ import {
   attempts,
   byContenders,
   RELEASED_WITHIN_MS,
-  thought,
+  pickThinkTime,
   holdLock,
   withLockSteps,
 } from './contention.ts';
 
-/**
- * Mean time between two updates without a lock, in milliseconds. A resource that is down refuses at once, so without
- * this pause its refusals would use up the key's quota of operations.
- */
+/** Mean time between optimistic updates. It keeps a resource that is down from filling the history with failures. */
 const GAP_MS = 10;
-/**
- * Pause between two attempts to prove progress, in milliseconds. An attempt lasts two or three seconds at
- * most, so there are never more contenders than in the workload itself. Under heavy contention, a lock on several
- * servers can remain without a holder for long.
- */
+/** An attempt to prove progress lasts up to three seconds, so this gap allows no more contenders than the workload. */
 const PROGRESS_GAP_MS = 1000;
 
-const holding = cycle(holdLock(op('acquire'), op('update', thought)));
+export const READ_RESOURCE = '{ key } returns the resource: { value, version, effects }';
+export const UPDATE_RESOURCE =
+  '{ key, value: { think } } reads the resource, waits `think` times the lease time, and ' +
+  'writes; returns { id, token, base, version }';
 
-/**
- * After the faults are healed, one client completes every step under each lock, in case the faults left no
- * time for it.
- */
-const lastly: Generator = sequence(
+const holding = cycle(holdLock(op('acquire'), op('update', pickThinkTime)));
+
+/** After the faults, one client performs every operation under each lock, in case the faults left no time for that. */
+const finalOperations: Generator = sequence(
   attempts(op('acquire')),
   op('update', { think: 0 }),
   op('renew'),
@@ -73,18 +61,16 @@ export const lock: Workload = {
       'client holds the lock for `untilMs` ms after its request',
     renew: '{ key } extends the lease of the lock; returns { token, untilMs }',
     release: '{ key } releases the lock',
-    update:
-      '{ key, value: { think } } reads the resource, waits `think` times the lease time, and ' +
-      'writes; returns { id, token, base, version }',
-    read: '{ key } returns the resource: { value, version, effects }',
+    update: UPDATE_RESOURCE,
+    read: READ_RESOURCE,
   },
   generator: (options) =>
     withLockSteps(
       byContenders(options, eachThread(holding)),
-      sequence(op('update', thought), op('renew'), op('release')),
+      sequence(op('update', pickThinkTime), op('renew'), op('release')),
     ),
   progressGenerator: () => onKey('progress', attempts(op('acquire'), PROGRESS_GAP_MS)),
-  finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
+  finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => finalOperations),
   checkers: [mutualExclusion, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],
 };
 
@@ -96,9 +82,9 @@ export const optimistic: Workload = {
     'cas-update':
       '{ key, value: { think } } reads the resource, waits, and writes; fails if the version has ' +
       'changed meanwhile; returns { id, token: null, base, version }',
-    read: '{ key } returns the resource: { value, version, effects }',
+    read: READ_RESOURCE,
   },
-  generator: (options) => byContenders(options, stagger(GAP_MS, repeat(op('cas-update', thought)))),
+  generator: (options) => byContenders(options, stagger(GAP_MS, repeat(op('cas-update', pickThinkTime)))),
   finalGenerator: ({ keys }) =>
     concurrentKeys(1, keys, () => sequence(attempts(op('cas-update', { think: 0 })), attempts(op('read')))),
   checkers: [lostUpdate],

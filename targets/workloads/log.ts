@@ -1,7 +1,4 @@
-/**
- * The workloads of replicated stores (targets/lib/replicated-log), one line each. Every target with such a store
- * uses all of them.
- */
+/** The workloads of the replicated stores (targets/lib/replicated-log). */
 import type { Workload } from '../../harness/run/target/workload.ts';
 import { append } from './append.ts';
 import { counter } from './counter.ts';
@@ -13,15 +10,7 @@ import { largeValues } from './store/large-values.ts';
 import { txn } from './txn.ts';
 
 /** The workloads for a replicated key-value store: `kv`, `register`, `append`, `counter`, `set` and `txn`. */
-// prettier-ignore
-export const logWorkloads: readonly Workload[] = [
-  kv,
-  register,
-  append,
-  counter,
-  set,
-  txn,
-];
+export const logWorkloads: readonly Workload[] = [kv, register, append, counter, set, txn];
 
-/** With the workloads that need the client of targets/lib/replicated-log. */
+/** Also has the workloads that need the client of targets/lib/replicated-log. */
 export const storeWorkloads: readonly Workload[] = [...logWorkloads, deletes, largeValues];

@@ -1,7 +1,7 @@
 /**
- * The workload `lock` for an outside system, which supplies only `acquire` and `release`. It has the checkers of
- * lock.ts, and a generator of its own: a real lock may last as long as its holder's connection, so a holder never just
- * walks away. It releases the lock, or it dies.
+ * The workload `lock` for an external system, which supplies only `acquire` and `release`. It has the checkers of
+ * lock.ts, but its own generator. A real lock may last as long as its holder's connection, so a holder that does not
+ * release the lock must also close its connections, as a crashed process would.
  */
 import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
 import { fencing } from '../../checkers/locks/fencing.ts';
@@ -21,8 +21,9 @@ import { type TypedWorkload, defineWorkload, is } from '../../harness/run/target
 import type { Workload } from '../../harness/run/target/workload.ts';
 import { type Holders, type LockProtocol, holdersOf } from '../lib/guarded-resource/outside-holders.ts';
 import { RELEASED_WITHIN_MS, CONTENDERS, attempts, withLockSteps } from './contention.ts';
+import { numberedKeys } from './keys.ts';
 
-/** A holder's time between its read and its write, in lease lengths. A pause is long, as systems expire leases late. */
+/** Think times. That of a paused holder is well above one lease, because real systems expire leases late. */
 const THINK = { usual: 0.02, paused: 2.5 };
 const PAUSED_SHARE = 0.1;
 const DYING_SHARE = 0.05;
@@ -49,17 +50,13 @@ const operations = {
   },
 };
 
-const steps: Omit<Workload, 'name' | 'operations' | 'checkers'> = {
+const generators: Omit<Workload, 'name' | 'operations' | 'checkers'> = {
   summary:
     'acquire a lock, update the resource that it guards, and release the lock; ' +
     'some lock holders pause, and some crash',
   generator: () =>
     withLockSteps(
-      concurrentKeys(
-        CONTENDERS,
-        (index) => index,
-        () => eachThread(cycle(holding)),
-      ),
+      concurrentKeys(CONTENDERS, numberedKeys, () => eachThread(cycle(holding))),
       sequence(...work),
     ),
   // The last holders die, and each lock must become free all the same.
@@ -103,10 +100,10 @@ export function outsideLock<Grant, Connection = unknown>(
   if (!(Number.isFinite(leaseMs) && leaseMs > 0 && leaseMs <= LEASE_MS_MAX))
     throw new UsageError(`outsideLock: leaseMs: expected a number from 1 to ${LEASE_MS_MAX}, got ${leaseMs}`);
   // Without tokens, no lease can keep a paused holder from overwriting an update.
-  const ofResource = token === undefined ? [] : [fencing, lostUpdate];
-  const checkers = [mutualExclusion, ...ofResource, eventualRelease(RELEASED_WITHIN_MS)];
+  const resourceCheckers = token === undefined ? [] : [fencing, lostUpdate];
+  const checkers = [mutualExclusion, ...resourceCheckers, eventualRelease(RELEASED_WITHIN_MS)];
   return {
-    workload: defineWorkload({ ...steps, name: 'lock', operations, checkers }),
+    workload: defineWorkload({ ...generators, name: 'lock', operations, checkers }),
     client: holdersOf(protocol, true),
     unfencedClient: holdersOf(protocol, false),
   };

@@ -2,11 +2,6 @@
  * Locks for many readers or one writer, and the resource that each lock guards. Writers work like the holders
  * of a plain lock (lock.ts). Readers read the resource, think, and read it again. If the two values differ, a
  * client wrote while a reader held the lock.
- *
- * A reader presents its token to the resource, like a writer. The resource refuses it if a *writer* with a
- * greater token was there before. From then on, the resource also refuses writers with a lower token.
- * Otherwise a writer that was paused could write between the two reads of a later reader. Readers do not
- * exclude each other.
  */
 import { eventualRelease } from '../../checkers/locks/eventual-release.ts';
 import { fencing } from '../../checkers/locks/fencing.ts';
@@ -23,19 +18,17 @@ import {
   sequence,
 } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target/workload.ts';
-import { attempts, byContenders, RELEASED_WITHIN_MS, thought, holdLock } from './contention.ts';
+import { attempts, byContenders, RELEASED_WITHIN_MS, pickThinkTime, holdLock } from './contention.ts';
+import { READ_RESOURCE } from './lock.ts';
 
 /** Clients that compete for a lock: two readers, a waiting writer, and one more. */
 const CONTENDERS = 4;
 
-const reading = holdLock(op('acquire', { mode: 'read' }), op('examine', thought));
-const writing = holdLock(op('acquire', { mode: 'write' }), op('update', thought));
+const reading = holdLock(op('acquire', { mode: 'read' }), op('examine', pickThinkTime));
+const writing = holdLock(op('acquire', { mode: 'write' }), op('update', pickThinkTime));
 
-/**
- * After the faults are healed, one client completes every step in both modes, in case the faults left no time
- * for it.
- */
-const lastly: Generator = sequence(
+/** After the faults, one client performs every operation in both modes, in case the faults left no time for that. */
+const finalOperations: Generator = sequence(
   attempts(op('acquire', { mode: 'read' })),
   op('examine', { think: 0 }),
   op('renew'),
@@ -62,11 +55,11 @@ export const readWriteLock: Workload = {
     examine:
       '{ key, value: { think } } under a read lock, reads the resource, waits, and reads it again; ' +
       'returns both versions, { before, after }',
-    read: '{ key } returns the resource: { value, version, effects }',
+    read: READ_RESOURCE,
   },
   generator: (options) =>
     byContenders(options, eachThread(cycle(sequence(reading, reading, writing))), CONTENDERS),
   progressGenerator: () => onKey('progress', attempts(op('acquire', { mode: 'write' }))),
-  finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
+  finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => finalOperations),
   checkers: [mutualExclusion, readerIsolation, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],
 };

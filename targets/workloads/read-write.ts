@@ -27,7 +27,6 @@ export const readWriteOperations = {
   write: { does: '{ key, value } sets the value', value: is.number },
 };
 
-/** Everything but the name, the summary and the checkers. */
 export const readsAndWrites: Omit<Workload, 'name' | 'summary' | 'checkers'> = {
   operations: { read: readWriteOperations.read.does, write: readWriteOperations.write.does },
   generator: (options) => onManyKeys(options, () => ({ updates })),
@@ -55,10 +54,10 @@ export const readWrite = defineWorkload({
 
 const FUNCTIONS = ['read', 'read', 'write', 'write', 'delete'];
 /** Every delete leaves the same value, which makes a key harder to check. So keys are used more briefly. */
-const BRIEFLY = { operations: 40, processes: 10 };
+const SHORT_LIVED_KEYS = { operations: 40, processes: 10 };
 /** Large values take time, so only one key in `every` gets them. Its first writes have these sizes. */
 const LARGE = { every: 32, bytes: [VALUE_BYTES_MAX + 1, 1_500_000] };
-/** One write in this many is nested, so that it shows if a store compares values by identity. */
+/** Every nth write has an object as its value, which reveals a store that compares values by identity. */
 const NESTED_EVERY = 4;
 
 function withDeletes(key: number): Generator {
@@ -76,7 +75,7 @@ export const readWriteDelete: Workload = {
   name: 'read-write-delete',
   summary: 'read, write and delete registers, with a few large values; a deleted value must not reappear',
   operations: { ...readWrite.operations, delete: '{ key } removes the value' },
-  generator: (options) => onManyKeys(options, (key) => ({ updates: withDeletes(key) }), BRIEFLY),
+  generator: (options) => onManyKeys(options, (key) => ({ updates: withDeletes(key) }), SHORT_LIVED_KEYS),
   repeatable: ['write', 'delete'],
   checkers: [linearizable(models.kv), durability()],
 };

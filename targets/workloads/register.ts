@@ -1,7 +1,6 @@
 /**
- * Registers under many keys: read, write and compare-and-set. Every value is written only once, so a stale
- * read cannot look fresh. A compare-and-set expects one of the latest values, so a fair share of them
- * succeeds.
+ * Registers under many keys: read, write and compare-and-set. Every value is written only once, so a stale read cannot
+ * look fresh. A compare-and-set expects one of the latest values, so a fair share of them succeeds.
  */
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
@@ -12,7 +11,6 @@ import { readWriteOperations } from './read-write.ts';
 
 const READ_SHARE = 0.15;
 const WRITE_SHARE = 0.5;
-/** A compare-and-set expects one of the latest `RECENT` values. */
 const RECENT = 3;
 
 export const registerUpdates = fromFunction((index, { random }) => {

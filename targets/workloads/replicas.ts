@@ -8,21 +8,16 @@ import { models } from '../../checkers/models/index.ts';
 import { convergence } from '../../checkers/replication/convergence.ts';
 import { op, phases } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
+import type { Operation } from '../../harness/history/operation.ts';
 import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { readEveryKey } from './keys.ts';
 import { readWriteOperations, readsAndWrites } from './read-write.ts';
 import { attempts } from './contention.ts';
 
 /** Hides `copies` operations from a register checker. They come last, so all other entries keep their index. */
-function beforeCopies<Own extends Checker>(checker: Own): Checker & Pick<Own, 'name'> {
-  return {
-    name: checker.name,
-    check: (history, context) =>
-      checker.check(
-        history.filter(({ f }) => f !== 'copies'),
-        context,
-      ),
-  };
+function ignoringCopies<Inner extends Checker>(checker: Inner): Checker & Pick<Inner, 'name'> {
+  const isKept = ({ f }: Operation): boolean => f !== 'copies';
+  return { name: checker.name, check: (history, context) => checker.check(history.filter(isKept), context) };
 }
 
 export const replicas = defineWorkload({
@@ -41,5 +36,5 @@ export const replicas = defineWorkload({
       readEveryKey(keys),
       readEveryKey(keys, () => attempts(op('copies'))),
     ),
-  checkers: [convergence, durability(), beforeCopies(linearizable(models.register))],
+  checkers: [convergence, durability(), ignoringCopies(linearizable(models.register))],
 });

@@ -1,7 +1,7 @@
 /**
- * Sagas with drawn plans, and clients that repeat themselves. The plans nest all forms, have pivots, and give and take
- * the same few items, also in parallel parts. Some of them could make an amount negative, and the system must refuse
- * those. Ids come again: with the same request, at another node, with another plan, and after they are forgotten.
+ * Sagas with random plans, and repeated requests. The plans nest all forms, have pivots, and add and take the same few
+ * items, also in parallel. Some could make an amount negative, and the system must reject those. Ids are reused: with
+ * the same request, at another node, with another plan, and after the system has forgotten them.
  *
  * The value of each operation is the request for a saga, as in trip.ts. It may have a `ticket` that an earlier
  * operation returned. `polled` tells the client to start the saga and then ask for its outcome.
@@ -14,19 +14,20 @@ import type { Workload } from '../../harness/run/target/workload.ts';
 import { retried } from './keys.ts';
 import { AUDIT, trip } from './trip.ts';
 
-const KINDS: Readonly<Record<string, string>> = { flights: 'seat', hotels: 'room', cars: 'car' };
-const SERVICES = Object.keys(KINDS);
+const ITEM_BY_SERVICE: Readonly<Record<string, string>> = { flights: 'seat', hotels: 'room', cars: 'car' };
+const SERVICES = Object.keys(ITEM_BY_SERVICE);
 /** New items come after this many operations, because the old ones are sold out. */
 const OPERATIONS_PER_STOCK = 6;
-/** How far back repeated requests lie: a few operations, or enough for the system to have forgotten them. */
-const BACK = { near: 6, far: 200 };
+/** How many requests back a repeated one lies: a few, or enough for the system to have forgotten it. */
+const LOOK_BACK = { near: 6, far: 200 };
+const TICKET_EVERY = 10;
 
-/** A step that names its time is watched and retried as a user's own function is. */
+/** A step with a timeout is supervised and retried like a user's own function. */
 const TIMEOUTS_MS = [20, 200, 1000];
 
 type Request = JsonObject & { readonly plan: Plan };
 
-/** Draws the parts of one plan. */
+/** Builds one random plan. Its items have the number `stock` in their names. */
 class Planner {
   readonly #random: Random;
   readonly #stock: number;
@@ -37,36 +38,36 @@ class Planner {
     this.#stock = stock;
   }
 
-  /** Takes something, without locks. Every node can run it. */
-  plain(): Plan {
-    return { sequence: this.#several(() => this.#take()) };
+  /** A flat sequence of bookings, which works both with an orchestrator and without one. */
+  flatPlan(): Plan {
+    return { sequence: this.#several(() => this.#booking()) };
   }
 
-  any(): Request {
+  anyRequest(): Request {
     const random = this.#random;
-    const take = (): Plan => this.#take();
-    const gift = (): Plan => this.#step(`miles/${random.int(3)}`, 5);
-    const pivot = (): Plan => ({ ...this.#take(), pivot: true });
+    const booking = (): Plan => this.#booking();
+    const bonus = (): Plan => this.#step(`miles/${random.int(3)}`, 5);
+    const pivot = (): Plan => ({ ...this.#booking(), pivot: true });
     return random.pick<() => Request>([
-      () => ({ plan: this.plain(), choreographed: random.chance(0.5) }),
-      () => ({ plan: this.#nested(2, take) }),
-      () => ({ plan: { sequence: [this.#nested(1, take), pivot(), this.#nested(1, gift)] } }),
-      () => ({ plan: { sequence: [take(), pivot(), gift()] }, choreographed: true }),
+      () => ({ plan: this.flatPlan(), choreographed: random.chance(0.5) }),
+      () => ({ plan: this.#nested(2, booking) }),
+      () => ({ plan: { sequence: [this.#nested(1, booking), pivot(), this.#nested(1, bonus)] } }),
+      () => ({ plan: { sequence: [booking(), pivot(), bonus()] }, choreographed: true }),
       () => ({ plan: this.#loans(), isolated: true }),
     ])();
   }
 
-  /** Lends and spends one item, of which there is none at first. Other steps between them may fail. */
+  /** Adds and takes one item whose amount is 0 at first. Compensating the addition could make the amount negative. */
   #loans(): Plan {
     const random = this.#random;
     const at = random.pick(SERVICES);
     const change = (add: number): Plan => this.#step(`loan/${this.#stock}`, add, at);
-    const side = (add: number): Plan => {
-      const steps = { sequence: random.shuffle([change(add), this.#take()]) };
+    const branch = (add: number): Plan => {
+      const steps = { sequence: random.shuffle([change(add), this.#booking()]) };
       return random.chance(0.5) ? steps : { first: [steps, this.#step('nothing', 0)] };
     };
-    const parts = [side(2), side(random.pick([-2, -1, 1]))];
-    return { sequence: [random.chance(0.5) ? { parallel: parts } : { sequence: parts }, this.#take()] };
+    const parts = [branch(2), branch(random.pick([-2, -1, 1]))];
+    return { sequence: [random.chance(0.5) ? { parallel: parts } : { sequence: parts }, this.#booking()] };
   }
 
   #nested(depth: number, leaf: () => Plan): Plan {
@@ -79,9 +80,9 @@ class Planner {
     return Array.from({ length: 1 + this.#random.int(3) }, make);
   }
 
-  #take(): Transaction {
+  #booking(): Transaction {
     const at = this.#random.pick(SERVICES);
-    return this.#step(`${KINDS[at]}/${this.#stock}`, -1, at);
+    return this.#step(`${ITEM_BY_SERVICE[at]}/${this.#stock}`, -1, at);
   }
 
   #step(item: string, add: number, at = this.#random.pick(SERVICES)): Transaction {
@@ -92,52 +93,55 @@ class Planner {
 
 interface Past {
   readonly count: number;
-  /** The latest requests that were no repetitions, the newest first. */
+  /** The latest original requests, the newest first. */
   readonly requests: readonly Request[];
+  /** The latest ticket, or null before the first. */
   readonly ticket: Json;
 }
 
-function fresh({ count, ticket }: Past, planner: Planner, random: Random): Request {
-  const request = { id: `saga ${count}`, ...planner.any() } as Request;
+function newRequest({ count, ticket }: Past, planner: Planner, random: Random): Request {
+  const request = { id: `saga ${count}`, ...planner.anyRequest() } as Request;
   if (request['choreographed'] === true || random.chance(0.3)) return request;
   return { ...request, ticket, polled: random.chance(0.2) };
 }
 
 /** A request with an earlier id, if there is one that fits. */
-function repeated({ requests }: Past, planner: Planner, random: Random): Request | undefined {
-  const near = requests.slice(0, BACK.near);
+function repeatedRequest({ requests }: Past, planner: Planner, random: Random): Request | undefined {
+  const near = requests.slice(0, LOOK_BACK.near);
   const pick = (from: readonly Request[]): Request | undefined =>
     from.length > 0 ? random.pick(from) : undefined;
   switch (random.pick(['same', 'late', 'other node', 'other plan'] as const)) {
     case 'same':
       return pick(near);
     case 'late':
-      return pick(requests.slice(BACK.far / 2).filter(({ ticket = null }) => ticket !== null));
+      return pick(requests.slice(LOOK_BACK.far / 2).filter(({ ticket = null }) => ticket !== null));
     case 'other node': {
+      // Switching between orchestrated and choreographed changes the node. Only a flat plan can run both ways.
       const old = pick(near.filter(({ plan }) => 'sequence' in plan && plan.sequence.every(isTransaction)));
       return old && { id: old['id'], plan: old.plan, choreographed: old['choreographed'] !== true };
     }
     case 'other plan': {
       const old = pick(near);
-      return old && { id: old['id'], plan: planner.plain(), choreographed: random.chance(0.5) };
+      return old && { id: old['id'], plan: planner.flatPlan(), choreographed: random.chance(0.5) };
     }
   }
 }
 
 function requests(past: Past): Generator {
   const draw = fromFunction((_, { random }) => {
-    if (past.count % 10 === 0) return { f: 'ticket', value: null };
+    if (past.count % TICKET_EVERY === 0) return { f: 'ticket', value: null };
     const planner = new Planner(random, Math.floor(past.count / OPERATIONS_PER_STOCK));
-    const again = random.chance(0.4) ? repeated(past, planner, random) : undefined;
+    const again = random.chance(0.4) ? repeatedRequest(past, planner, random) : undefined;
     if (again !== undefined) return { f: 'repeat', value: { ...again, polled: false } };
-    return { f: 'saga', value: fresh(past, planner, random) };
+    return { f: 'saga', value: newRequest(past, planner, random) };
   });
   const generator: Generator = {
     next(context) {
       const step = draw.next(context);
       if (!isOperation(step)) return step;
       const { f, value } = step.operation;
-      const latest = f === 'saga' ? [value as Request, ...past.requests.slice(0, BACK.far)] : past.requests;
+      const latest =
+        f === 'saga' ? [value as Request, ...past.requests.slice(0, LOOK_BACK.far)] : past.requests;
       return { ...step, next: requests({ ...past, count: past.count + 1, requests: latest }) };
     },
     update: (_, { type, f, value }) =>
@@ -163,10 +167,15 @@ export const plans: Workload = {
   progressGenerator: () =>
     retried(
       fromFunction((index) => {
-        const steps = SERVICES.map((at) => ({ step: at, at, item: `${KINDS[at]}/late ${index}`, add: -1 }));
+        const steps = SERVICES.map((at) => ({
+          step: at,
+          at,
+          item: `${ITEM_BY_SERVICE[at]}/late ${index}`,
+          add: -1,
+        }));
         return { f: 'saga', value: { id: `late saga ${index}`, plan: { sequence: steps } } };
       }),
     ),
-  // Tickets are rare, and the sagas at their node show whether it serves.
+  // Ticket requests are too rare to show that their node serves. The sagas at that node show it.
   mayFail: ['repeat', 'ticket'],
 };

@@ -25,28 +25,25 @@ import { attempts, byContenders, RELEASED_WITHIN_MS, withObserver } from './cont
 /** The clients that register under one key, and one observer. */
 const CONTENDERS = 4;
 const NAMES = ['a', 'b', 'c', 'd'] as const;
-/** Share of sleeps that last longer than a session. */
 const TOO_LONG_SHARE = 0.35;
 
-/** The duration of a sleep, in milliseconds. */
-function nap(random: Random): JsonObject {
+function pickSleep(random: Random): JsonObject {
   const [low, high] = random.chance(TOO_LONG_SHARE) ? [1.1, 1.8] : [0.05, 0.7];
   return { ms: Math.round(TTL_MS * random.between(low, high)) };
 }
 
 const register = op('register', (random): JsonObject => ({ name: random.pick(NAMES) }));
-const napping = op('sleep', nap);
+const sleeping = op('sleep', pickSleep);
 const list = op('list');
 const touch = op('touch');
 
-/** One client: registers, and then closes its session or continues with it. */
-const living: Generator = cycle(
+const clientLife: Generator = cycle(
   sequence(
     attempts(register),
-    once(weightedMix([1, touch], [1, list], [1, napping])),
-    once(weightedMix([3, napping], [1, register])),
+    once(weightedMix([1, touch], [1, list], [1, sleeping])),
+    once(weightedMix([3, sleeping], [1, register])),
     list,
-    once(weightedMix([2, op('close')], [2, napping], [1, touch])),
+    once(weightedMix([2, op('close')], [2, sleeping], [1, touch])),
     list,
   ),
 );
@@ -69,7 +66,7 @@ export const sessions: Workload = {
       'returns { session, expired, untilMs }; `untilMs` is absent if the session has expired',
     list: '{ key } returns the registered names: [{ name, session }, …]',
   },
-  generator: (options) => byContenders(options, withObserver(list, living), CONTENDERS),
+  generator: (options) => byContenders(options, withObserver(list, clientLife), CONTENDERS),
   progressGenerator: () => updateAndRead(repeat(op('register', { name: 'progress' })), repeat(op('list'))),
   // After this silence every session must be over, and its nodes deleted.
   finalGenerator: ({ keys }) =>

@@ -1,8 +1,8 @@
 /**
  * Sets under many keys, of two kinds. Every other set only grows and is read whole, so every later read
- * reveals a lost addition. The rest also have removals, and clients ask for one element at a time. That
- * reveals a removal that was lost, or repeated after a later addition. (Whole reads of these sets would
- * connect all their elements, and make checking hard. Only a search in steps, whose sets are small, makes them.)
+ * reveals a lost addition. The rest also have removals, and clients ask for one element at a time. That reveals a
+ * removal that was lost, or repeated after a later addition. Whole reads would make such a set hard to check, so only a
+ * search in steps, whose sets are small, uses them there.
  */
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
@@ -15,17 +15,14 @@ const READ_SHARE = 0.15;
 /** Shares of the operations on a set with removals. */
 const ADD_SHARE = 0.45;
 const REMOVE_SHARE = 0.25;
-/** Removals and queries pick one of the latest `RECENT` elements. */
 const RECENT = 4;
 /** Clients that only read, and the final reads, ask for one of the first `ASKED_FOR` elements. */
 const ASKED_FOR = 60;
 
-/** A set that only grows and is read whole. */
 const growing = fromFunction((index, { random }) =>
   random.chance(READ_SHARE) ? { f: 'read', value: null } : { f: 'add', value: index },
 );
 
-/** A set with additions, removals, and questions about single elements. */
 const changing = fromFunction((index, { random }) => {
   const draw = random.next();
   if (draw < ADD_SHARE || index === 0) return { f: 'add', value: index };

@@ -42,11 +42,12 @@ export const siblings: Workload = {
 };
 
 const SHARES = { read: 0.4, delete: 0.3 };
-/** Few, so that many keys end with a delete, and stay deleted while their tombstones are forgotten. */
+/** The limit is low, so that many keys end with a delete, and stay deleted while their tombstones are purged. */
 const OPERATIONS_PER_KEY = 30;
 
 const updates = fromFunction((index, { random }) => {
-  const draw = index === 0 ? 1 : random.next();
+  if (index === 0) return { f: 'write', value: index };
+  const draw = random.next();
   if (draw < SHARES.read) return { f: 'read', value: null };
   return draw < SHARES.read + SHARES.delete ? { f: 'delete', value: null } : { f: 'write', value: index };
 });
@@ -82,9 +83,9 @@ export const strictQuorums: Workload = {
 
 /** The kinds of bursts, each with its share of 16 runs. Larger ones are rarer, because they are slow to simulate. */
 const BURSTS = [
-  // Values of this size take turns on a link, and a read has to ask for them.
+  // Values of this size are too large for a read's first response, and queue up on a link.
   { runs: 10, values: 9, bytes: 40_000 },
-  // These exceed an answer.
+  // These exceed a response to a client.
   { runs: 5, values: 3, bytes: 1_400_000 },
   // These exceed a message between nodes.
   { runs: 1, values: 9, bytes: 1_900_000 },

@@ -35,13 +35,12 @@ import { KEY_SETTINGS, type KeySettings, applySettings } from './variation.ts';
 /** Keys in a group. The key of an operation is the number of its group. */
 const KEYS = 5;
 
-/** What the transactions on one group look like. */
 interface Shape {
   readonly maxSteps: number;
   readonly readShare: number;
 }
 
-const USUAL: Shape = { maxSteps: 4, readShare: 0.5 };
+const DEFAULT_SHAPE: Shape = { maxSteps: 4, readShare: 0.5 };
 /** In a run that varies, each group picks from these. */
 const MAX_STEPS = [2, 4, 4, 8];
 const READ_SHARES = [0.25, 0.5, 0.5, 0.75];
@@ -54,7 +53,7 @@ export function drawSteps(
   group: number,
   index: number,
   random: Random,
-  { maxSteps, readShare }: Shape = USUAL,
+  { maxSteps, readShare }: Shape = DEFAULT_SHAPE,
 ): (readonly Json[])[] {
   return Array.from({ length: 1 + random.int(maxSteps) }, (_, step) => {
     const key = keyIn(group, random.int(KEYS));
@@ -71,11 +70,10 @@ function transactions(write: string, group: number, given: Partial<Shape>, varie
       value: drawSteps(write, group, index, random, shape),
     }));
   };
-  return varies
-    ? defer(({ random }) =>
-        withDefaults({ maxSteps: random.pick(MAX_STEPS), readShare: random.pick(READ_SHARES) }),
-      )
-    : withDefaults(USUAL);
+  if (!varies) return withDefaults(DEFAULT_SHAPE);
+  return defer(({ random }) =>
+    withDefaults({ maxSteps: random.pick(MAX_STEPS), readShare: random.pick(READ_SHARES) }),
+  );
 }
 
 export function readAll(group: number): Generator {
@@ -107,7 +105,7 @@ export interface TransactionOptions extends KeySettings {
   readonly readShare?: number;
 }
 
-const ASKED = is.tuple(is.exactly('r'), is.number, is.null);
+const READ_REQUEST = is.tuple(is.exactly('r'), is.number, is.null);
 const APPEND = is.tuple(is.exactly('append'), is.number, is.number);
 const WRITE = is.tuple(is.exactly('w'), is.number, is.number);
 const LIST_READ = is.tuple(is.exactly('r'), is.number, is.either(is.list(is.number), is.null));
@@ -118,7 +116,7 @@ export const listOperations = {
     does:
       '{ value: [["r", key, null], ["append", key, element], …] } runs a transaction; ' +
       'returns its steps with the lists that were read',
-    value: is.list(is.either(ASKED, APPEND)),
+    value: is.list(is.either(READ_REQUEST, APPEND)),
     returns: is.list(is.either(LIST_READ, APPEND)),
   },
 };
@@ -128,12 +126,11 @@ const registerOperations = {
     does:
       '{ value: [["r", key, null], ["w", key, value], …] } runs a transaction; ' +
       'returns its steps with the values that were read',
-    value: is.list(is.either(ASKED, WRITE)),
+    value: is.list(is.either(READ_REQUEST, WRITE)),
     returns: is.list(is.either(VALUE_READ, WRITE)),
   },
 };
 
-/** A workload of transactions, with the checkers `isolation` and `durability`. */
 type Transactions<Name extends string, Declared> = TypedWorkload<Name, Declared, 'isolation' | 'durability'>;
 
 /** The type of `listAppend` and `rwRegister`. */
@@ -152,7 +149,7 @@ export type TransactionWorkload<Name extends string = never, Declared = Signatur
 interface Kind<Name, Declared> {
   readonly name: Name;
   readonly write: 'append' | 'w';
-  /** Completes "transactions that …". */
+  /** The end of the summary's phrase "run transactions that". */
   readonly does: string;
   readonly operations: Declared;
 }
@@ -181,7 +178,7 @@ function orderOfWrites(consistency: Level): IsolationCheckerOptions {
   return consistency === STRICT ? { assume, implied: { linearizableKeys: true } } : { assume };
 }
 
-function workloadOf<Name extends string, Declared extends Signatures>(
+function createWorkload<Name extends string, Declared extends Signatures>(
   kind: Kind<Name, Declared>,
   options: TransactionOptions,
 ): Transactions<Name, Declared> {
@@ -191,7 +188,10 @@ function workloadOf<Name extends string, Declared extends Signatures>(
     options.consistency ?? STRICT,
     `options of the workload ${name}: consistency`,
   );
-  const { settleMs = consistency === STRICT ? 0 : SETTLE_MS } = options;
+  const isStrict = consistency === STRICT;
+  const { settleMs = isStrict ? 0 : SETTLE_MS } = options;
+  const writeOrder = write === 'w' ? orderOfWrites(consistency) : {};
+  const advice = isStrict ? { advice: ADVICE } : {};
   return defineWorkload({
     name,
     summary:
@@ -214,21 +214,14 @@ function workloadOf<Name extends string, Declared extends Signatures>(
       const reads = readEveryKey(keys, (key) => readAll(numberOf(key)));
       return settleMs === 0 ? reads : sequence(sleep(settleMs), reads);
     },
-    checkers: [
-      isolation({
-        consistency: [consistency],
-        ...(write === 'w' && orderOfWrites(consistency)),
-        ...(consistency === STRICT && { advice: ADVICE }),
-      }),
-      durability(),
-    ],
+    checkers: [isolation({ consistency: [consistency], ...writeOrder, ...advice }), durability()],
   });
 }
 
 function withOptions<Name extends string, Declared extends Signatures>(
   kind: Kind<Name, Declared>,
 ): TransactionWorkload<Name, Declared> {
-  return { ...workloadOf(kind, {}), with: (options) => workloadOf(kind, options) };
+  return { ...createWorkload(kind, {}), with: (options) => createWorkload(kind, options) };
 }
 
 /**

@@ -22,11 +22,11 @@ import {
 } from '../../harness/generator/index.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Workload } from '../../harness/run/target/workload.ts';
-import { contendersOf } from './contention.ts';
+import { countContenders } from './contention.ts';
+import { numberedKeys } from './keys.ts';
 import { AUDIT, audit } from './trip.ts';
 
 const COMPANIES = ['flights', 'hotels', 'cars'];
-/** The balance with which every account must begin. */
 export const OPENING_BALANCE = 100;
 const READ_SHARE = 0.3;
 /** The largest single payment. In each transfer, one or two companies pay another. */
@@ -56,7 +56,7 @@ function transfers(key: Json): Generator {
   });
 }
 
-/** @param name tells the reads of this generator from those of others on the same key */
+/** `name` keeps the saga ids of this generator distinct from those of others on the same key. */
 function reads(key: Json, name: string): Generator {
   const plan = { parallel: COMPANIES.map((company) => change(company, key, 0)) };
   return fromFunction((index) => ({
@@ -78,14 +78,11 @@ export const transfer: Workload = {
     audit: AUDIT,
   },
   generator: (options) =>
-    concurrentKeys(
-      contendersOf(options, CONTENDERS),
-      (index) => index,
-      (key) =>
-        limit(
-          OPERATIONS_PER_KEY,
-          weightedMix([1 - READ_SHARE, transfers(key)], [READ_SHARE, reads(key, 'read')]),
-        ),
+    concurrentKeys(countContenders(options, CONTENDERS), numberedKeys, (key) =>
+      limit(
+        OPERATIONS_PER_KEY,
+        weightedMix([1 - READ_SHARE, transfers(key)], [READ_SHARE, reads(key, 'read')]),
+      ),
     ),
   progressGenerator: () =>
     onKey('progress', sequence(attempts(transfers('progress')), attempts(reads('progress', 'read')))),

@@ -34,8 +34,8 @@ function booking(step: string, at: string, item: string): Transaction {
 }
 
 /**
- * The flight and a room at the same time, by the sea if possible. The trip is certain once there is a car. Then the
- * traveller gets a bonus.
+ * Books the flight and a room in parallel, by the sea if possible. The car is the pivot: once it is booked, the trip is
+ * no longer compensated, and the traveller gets a bonus.
  */
 const nestedTrip: PlanTrip = (day, random) => ({
   sequence: [
@@ -55,7 +55,6 @@ const nestedTrip: PlanTrip = (day, random) => ({
   ],
 });
 
-/** One booking after another, in any order. */
 const plainTrip: PlanTrip = (day, random) => ({
   sequence: random.shuffle([
     booking('flight', 'flights', `seat/${day}`),
@@ -64,10 +63,13 @@ const plainTrip: PlanTrip = (day, random) => ({
   ]),
 });
 
-function trips(plan: PlanTrip, more: Readonly<Record<string, Json>>): Omit<Workload, 'name' | 'summary'> {
+function trips(
+  plan: PlanTrip,
+  extraFields: Readonly<Record<string, Json>>,
+): Omit<Workload, 'name' | 'summary'> {
   const request = (id: string, day: Day, random: Random): { f: string; value: Json } => ({
     f: 'trip',
-    value: { id, plan: plan(day, random), ...more },
+    value: { id, plan: plan(day, random), ...extraFields },
   });
   return {
     operations: {

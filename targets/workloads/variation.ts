@@ -1,6 +1,6 @@
 /**
- * Varies how a run uses its data. Some bugs need fresh keys, and others a crowd on an old one. The simulator can afford
- * a run for each setting, but an external system gets few runs. So each of those goes through many settings, in phases.
+ * Varies how a run uses its keys. Some bugs need fresh keys, and others many clients on an old one. The simulator can
+ * afford a run for each setting. An external system gets few runs, so each of them goes through many, in phases.
  */
 import {
   type Generator,
@@ -37,7 +37,7 @@ export function applySettings(options: WorkloadOptions, settings: KeySettings): 
   return { ...options, contention, keyLife };
 }
 
-interface Recipe {
+interface PhasePlan {
   readonly options: WorkloadOptions;
   readonly numberOf: (key: Json) => number;
   /** Returns endless operations on keys whose numbers begin at `firstKey`. */
@@ -45,31 +45,34 @@ interface Recipe {
 }
 
 class Phases extends Wrapper {
-  readonly #recipe: Recipe;
-  readonly #taken: number;
+  readonly #plan: PhasePlan;
+  readonly #operationCount: number;
   readonly #unusedKey: number;
 
-  constructor(inner: Generator, recipe: Recipe, taken: number, unusedKey: number) {
+  constructor(inner: Generator, plan: PhasePlan, operationCount: number, unusedKey: number) {
     super(inner);
-    this.#recipe = recipe;
-    this.#taken = taken;
+    this.#plan = plan;
+    this.#operationCount = operationCount;
     this.#unusedKey = unusedKey;
   }
 
   next(context: GeneratorContext): Step {
     const step = this.inner.next(context);
     if (!isOperation(step)) return this.rewrap(step);
-    const { options, numberOf, build } = this.#recipe;
-    const taken = this.#taken + 1;
+    const { options, numberOf, build } = this.#plan;
+    const operationCount = this.#operationCount + 1;
     // Values are unique only within one use of a key, so a phase never returns to the keys of another.
     const unusedKey = Math.max(this.#unusedKey, numberOf(step.operation.key as Json) + 1);
-    const length = PHASE_OPERATIONS_PER_CLIENT * options.concurrency * Math.ceil(options.keyLife ?? 1);
-    const inner = taken % length === 0 ? build(fillSettings(options, taken / length), unusedKey) : step.next;
-    return { operation: step.operation, next: new Phases(inner, this.#recipe, taken, unusedKey) };
+    const phaseLength = PHASE_OPERATIONS_PER_CLIENT * options.concurrency * Math.ceil(options.keyLife ?? 1);
+    const isPhaseOver = operationCount % phaseLength === 0;
+    const inner = isPhaseOver
+      ? build(fillSettings(options, operationCount / phaseLength), unusedKey)
+      : step.next;
+    return { operation: step.operation, next: new Phases(inner, this.#plan, operationCount, unusedKey) };
   }
 
   protected around(inner: Generator): Generator {
-    return new Phases(inner, this.#recipe, this.#taken, this.#unusedKey);
+    return new Phases(inner, this.#plan, this.#operationCount, this.#unusedKey);
   }
 }
 
@@ -80,16 +83,15 @@ function fillSettings(options: WorkloadOptions, phase: number): WorkloadOptions 
 }
 
 /** Begins with the given options. If the run varies, each later phase changes the settings that they leave open. */
-export function varyByPhase(recipe: Recipe): Generator {
-  const { varies = false, contention, keyLife } = recipe.options;
-  const first = recipe.build(recipe.options, 0);
-  return varies && (contention === undefined || keyLife === undefined)
-    ? new Phases(first, recipe, 0, 0)
-    : first;
+export function varyByPhase(plan: PhasePlan): Generator {
+  const { varies = false, contention, keyLife } = plan.options;
+  const first = plan.build(plan.options, 0);
+  const hasOpenSetting = contention === undefined || keyLife === undefined;
+  return varies && hasOpenSetting ? new Phases(first, plan, 0, 0) : first;
 }
 
-// This is no method of `register` and its like, because users keep those in one list with workloads of their own, and
-// the compiler would then require the method of each.
+// This is not a method of the built-in workloads. Users keep those in one list with their own, and the compiler would
+// then require the method of each.
 /**
  * Returns a copy of the workload with a fixed `contention` or `keyLife`. Throws a UsageError if a setting is invalid.
  *

@@ -22,27 +22,18 @@ import {
 import type { Workload } from '../../harness/run/target/workload.ts';
 import { attempts, byContenders } from './contention.ts';
 
-/** Clients that share one znode. */
 const CONTENDERS = 4;
-/**
- * Mean time between two changes, in milliseconds. Many changes come while a client sets its watch, some long
- * after.
- */
+/** Mean time between two changes. Many changes come while a client sets its watch, and some long after. */
 const CHANGE_GAP_MS = 80;
-/**
- * Longest time, in milliseconds, to set a watch, and to report a change, in a healthy cluster. Both together
- * must fit into the time that a client waits.
- */
+/** A healthy cluster takes at most this long to set a watch, and to report a change. Both must fit in a timeout. */
 const TOLD_WITHIN_MS = 1200;
-/** Time in which a cluster recovers after the faults are healed, in milliseconds. */
 const RECOVERED_WITHIN_MS = 5000;
-const WATCHED_IN_THE_END = 8;
+const FINAL_KEYS = 8;
 
 const watch = op('watch');
 const changes: Generator = fromFunction((index) => ({ f: 'set', value: { data: index } }));
 
-/** Half of the clients change the node, the others watch it. */
-const changed: Generator = defer(({ threads }) => {
+const changeAndWatch: Generator = defer(({ threads }) => {
   const changing = stagger(CHANGE_GAP_MS, changes);
   if (threads.length === 1) return flipFlop(changing, repeat(watch));
   return reserve([[Math.floor(threads.length / 2), changing]], repeat(watch));
@@ -66,12 +57,12 @@ export const watches: Workload = {
       '{ key } reads the node and waits for its next change; returns the state read and the change, { ' +
       "seen: { version, zxid }, event: { version, zxid } }; fails with 'no-event' if there is no change",
   },
-  generator: (options) => byContenders(options, changed, CONTENDERS),
+  generator: (options) => byContenders(options, changeAndWatch, CONTENDERS),
   progressGenerator: () => onKey('progress', attempts(op('set', { data: 'progress' }))),
   finalGenerator: ({ keys }) =>
     sequence(
       sleep(RECOVERED_WITHIN_MS),
-      concurrentKeys(2, keys.slice(-WATCHED_IN_THE_END), () => watchedChange),
+      concurrentKeys(2, keys.slice(-FINAL_KEYS), () => watchedChange),
     ),
   checkers: [watchesChecker({ toldWithinMs: TOLD_WITHIN_MS, recoveredWithinMs: RECOVERED_WITHIN_MS })],
 };

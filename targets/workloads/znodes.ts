@@ -27,16 +27,13 @@ import { attempts } from './contention.ts';
 
 /** Nodes that are created by name, deleted, and created again. */
 const NAMES = ['a', 'b', 'c'] as const;
-/** The prefix of the names of sequential nodes. */
 const SEQUENTIAL = 's-';
 const DIGITS = 10;
 /** Every nth update creates a sequential node, so clients can guess which ones exist. */
 const SEQUENTIAL_EVERY = 5;
 /** Operations on a sequential node pick one of the latest `RECENT` ones. */
 const RECENT = 4;
-/** Share of the other operations that use sequential nodes. */
 const NUMBERED_SHARE = 0.3;
-/** Share of the changes that require a version. */
 const CONDITIONAL_SHARE = 0.4;
 /** Required versions are guessed below this number. */
 const VERSIONS = 3;
@@ -44,36 +41,34 @@ const VERSIONS = 3;
 const SMALL = { threadsMax: 4, operations: 120, processes: 10 };
 
 /** The name of a node that may exist after this many updates. */
-function anyName(index: number, random: Random): string {
+function pickName(index: number, random: Random): string {
   if (!random.chance(NUMBERED_SHARE)) return random.pick(NAMES);
   const number = Math.max(0, Math.floor(index / SEQUENTIAL_EVERY) - random.int(RECENT));
   return `${SEQUENTIAL}${String(number).padStart(DIGITS, '0')}`;
 }
 
-const anyVersion = (random: Random): number | null =>
+const pickVersion = (random: Random): number | null =>
   random.chance(CONDITIONAL_SHARE) ? random.int(VERSIONS) : null;
 
-/** Changes of the nodes under one parent, and some reads. */
 const updates: Generator = fromFunction((index, { random }) => {
   if (index % SEQUENTIAL_EVERY === 0) {
     return { f: 'create', value: { name: SEQUENTIAL, data: index, sequential: true } };
   }
-  const name = anyName(index, random);
+  const name = pickName(index, random);
   const draw = random.next();
   if (draw < 0.3) return { f: 'create', value: { name: random.pick(NAMES), data: index, sequential: false } };
-  if (draw < 0.65) return { f: 'set', value: { name, data: index, version: anyVersion(random) } };
-  if (draw < 0.8) return { f: 'delete', value: { name, version: anyVersion(random) } };
+  if (draw < 0.65) return { f: 'set', value: { name, data: index, version: pickVersion(random) } };
+  if (draw < 0.8) return { f: 'delete', value: { name, version: pickVersion(random) } };
   return draw < 0.95 ? { f: 'get', value: { name } } : { f: 'children', value: null };
 });
 
-/** Clients that only read ask for the named nodes, and for the list of children. */
 const reads: Generator = repeat(
   fromFunction((_index, { random }) =>
     random.chance(0.8) ? { f: 'get', value: { name: random.pick(NAMES) } } : { f: 'children', value: null },
   ),
 );
 
-const finally_ = (): Generator =>
+const finalReads = (): Generator =>
   sequence(attempts(op('children')), ...NAMES.map((name) => attempts(op('get', { name }))));
 
 const PROGRESS: JsonObject = { name: SEQUENTIAL, data: 'progress', sequential: true };
@@ -98,7 +93,7 @@ export const znodes: Workload = {
   },
   generator: (options) => onManyKeys(options, () => ({ updates, reads }), SMALL),
   progressGenerator: () => updateAndRead(repeat(op('create', PROGRESS)), repeat(op('children'))),
-  finalGenerator: ({ keys }) => concurrentKeys(1, keys, finally_),
+  finalGenerator: ({ keys }) => concurrentKeys(1, keys, finalReads),
   checkers: [linearizable(models.znodes), sequentialOrder],
 };
 
@@ -111,10 +106,11 @@ const nestedReads: Generator = fromFunction((_index, { random }) => ({
 }));
 
 const nestedUpdates: Generator = fromFunction((data, { random }) => {
-  const [name, draw] = [random.pick(PATHS), random.next()];
+  const name = random.pick(PATHS);
+  const draw = random.next();
   if (draw < 0.25) return { f: 'try-create', value: { name, data } };
-  if (draw < 0.45) return { f: 'try-set', value: { name, data, version: anyVersion(random) } };
-  if (draw < 0.8) return { f: 'try-delete', value: { name, version: anyVersion(random) } };
+  if (draw < 0.45) return { f: 'try-set', value: { name, data, version: pickVersion(random) } };
+  if (draw < 0.8) return { f: 'try-delete', value: { name, version: pickVersion(random) } };
   return { f: random.pick(['get', 'children']), value: { name } };
 });
 

@@ -1,9 +1,8 @@
 /**
  * Wrong on purpose: recovery takes the first reported value.
  *
- * In classic Paxos all votes of a round are for one value, so any of them will do. In a fast round they can
- * differ. Rule O4 (section 3.1 of "Fast Paxos") has the coordinator take the one value for which a fast
- * quorum may have voted.
+ * In classic Paxos all votes of a round are for one value, so any of them will do. In a fast round they can differ.
+ * Rule O4 (section 3.1 of "Fast Paxos") has the coordinator take the one value for which a fast quorum may have voted.
  */
 import type { Entry } from '../entry.ts';
 import { fastPaxosProgram } from '../node.ts';

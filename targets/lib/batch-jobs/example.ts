@@ -1,13 +1,13 @@
 /**
- * What the example jobs have in common. Each has a sequential program beside its drivers, which uses no engine.
- * They compute with whole numbers, so that the order of additions cannot change a result.
+ * What the example jobs share. Each job has a sequential version, which uses no engine and gives the expected output.
+ * The jobs compute with whole numbers, so that the order of additions cannot change a result.
  */
 import type { SequentialJob } from '../../../checkers/computation/batch-flaws.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { Random } from '../../../harness/base/random.ts';
 import type { AnyRound, DataflowJob, MapReduceJob } from './api.ts';
 
-const VOCABULARY = 20_000;
+const VOCABULARY_SIZE = 20_000;
 const SYLLABLES = 'ba de fi go ku la me ni po ru sa te vi wo zu an el ir'.split(' ');
 
 /** The part of an example that an engine runs. */
@@ -17,7 +17,6 @@ export type FlowDriver = Driver<Exclude<DataflowJob, AnyRound>>;
 
 export type Example = Driver<DataflowJob | (DataflowJob & MapReduceJob)> &
   SequentialJob & {
-    /** Makes this many lines of input. */
     generate(random: Random, lines: number): Iterable<string>;
   };
 
@@ -27,15 +26,16 @@ export function wordsOf(line: string): string[] {
 
 /**
  * The words of a line that begins with a name, such as that of a page. Throws for a row of a CSV file or a comment,
- * which would otherwise be taken for one odd name.
+ * which would otherwise be parsed as one long name.
  */
 export function fieldsOf(line: string): string[] {
   const words = wordsOf(line);
-  const mark = /^["#]|[,;|]/.exec(words.at(0) ?? '')?.[0];
-  if (mark === undefined) return words;
-  if (mark === '#') throw new TypeError('a name cannot begin with #: remove the comments from the input');
+  const forbidden = /^["#]|[,;|]/.exec(words.at(0) ?? '')?.[0];
+  if (forbidden === undefined) return words;
+  if (forbidden === '#')
+    throw new TypeError('a name cannot begin with #: remove the comments from the input');
   throw new TypeError(
-    `the first field has a ${mark} in it: separate fields by spaces or tabs, and use no quotes`,
+    `the first field has a ${forbidden} in it: separate fields by spaces or tabs, and use no quotes`,
   );
 }
 
@@ -48,8 +48,8 @@ export function counted(name: string, amount: number): Record<string, number> {
   return amount === 0 ? {} : { [name]: amount };
 }
 
-export function countIn(parameters: JsonObject, name: string, usual: number): number {
-  const value = parameters[name] ?? usual;
+export function countParameter(parameters: JsonObject, name: string, defaultValue: number): number {
+  const value = parameters[name] ?? defaultValue;
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1) return value;
   throw new RangeError(`parameter ${name}: expected a positive integer, got ${JSON.stringify(value)}`);
 }
@@ -60,7 +60,7 @@ export function zipf(random: Random, bound: number): number {
 }
 
 export function sentence(random: Random, words: number): string {
-  return Array.from({ length: words }, () => wordAt(zipf(random, VOCABULARY))).join(' ');
+  return Array.from({ length: words }, () => wordAt(zipf(random, VOCABULARY_SIZE))).join(' ');
 }
 
 export function wordAt(rank: number): string {

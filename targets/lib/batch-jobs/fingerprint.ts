@@ -1,6 +1,6 @@
 /**
- * Counts the lines of each key, and hashes them in their order. No combiner can do that, so all lines of a key go to
- * one task. The task folds them one by one, and so a key can be larger than its memory.
+ * Counts the lines of each key, and hashes them in their order. A combiner cannot do that, so all lines of a key go to
+ * one task. The task folds them one by one, so a key's lines need not fit into its memory.
  */
 import { fnv1a } from '../../../harness/base/fnv.ts';
 import type { Pair } from './api.ts';
@@ -12,7 +12,7 @@ const KEYS = 5;
 
 const start = (): State => [0, 0];
 
-function keyed(line: string): Pair<string, string>[] {
+function keyByFirstField(line: string): Pair<string, string>[] {
   const key = fieldsOf(line).at(0);
   return key === undefined ? [] : [[key, line]];
 }
@@ -27,14 +27,14 @@ function finish(key: string, [lines, hash]: State): string[] {
 
 export const fingerprintRounds: RoundsDriver = {
   parameters: [],
-  mapreduce: ({ input, run }) => run(input, { map: keyed, start, fold, finish }),
+  mapreduce: ({ input, run }) => run(input, { map: keyByFirstField, start, fold, finish }),
 };
 
 export const fingerprintFlow: FlowDriver = {
   parameters: [],
   dataflow: ({ input }) =>
     input
-      .flatMap(keyed)
+      .flatMap(keyByFirstField)
       .foldByKey(start, fold)
       .flatMap(([key, state]) => finish(key, state)),
 };
@@ -45,8 +45,9 @@ export const fingerprint: Example = {
   ordered: false,
   sequential(input) {
     const states = new Map<string, State>();
-    for (const whole of input)
-      for (const [key, line] of keyed(whole)) states.set(key, fold(states.get(key) ?? start(), line));
+    for (const inputLine of input)
+      for (const [key, line] of keyByFirstField(inputLine))
+        states.set(key, fold(states.get(key) ?? start(), line));
     return { lines: [...states].flatMap(([key, state]) => finish(key, state)), counters: {} };
   },
   *generate(random, lines) {

@@ -1,7 +1,7 @@
 /**
- * The words that are at least as frequent as the average word, each with the lengths of its lines. The driver needs two
- * totals before it can go on, so it reads an accumulator between two actions. A word of digits is a number, and so keys
- * of both kinds meet in one sort.
+ * Finds the words that are at least as frequent as the average word, each with the lengths of the lines that use it.
+ * This job tests two engine features: its driver reads an accumulator between two actions, and its sort has both
+ * numbers and strings as keys, because a word of digits becomes a number.
  */
 import type { Accumulator, Key, Pair } from './api.ts';
 import {
@@ -20,7 +20,7 @@ type Uses = Pair<Key, number[]>;
 const keyOf = (word: string): Key => (/^\d{1,9}$/.test(word) ? Number(word) : word);
 const lineOf = ([key, lengths]: Uses): string => [key, ...lengths].join(' ');
 
-function usesIn(words: Accumulator): (line: string) => Iterable<Pair<Key, number>> {
+function mapToUses(words: Accumulator): (line: string) => Iterable<Pair<Key, number>> {
   return function* (line) {
     for (const word of wordsOf(line)) {
       words.add();
@@ -33,7 +33,7 @@ export const frequentRounds: RoundsDriver = {
   parameters: [],
   mapreduce({ input, partitions, accumulator, read, run }) {
     const words = accumulator('words');
-    const groups = run(input, { map: usesIn(words), reduce: (...uses) => [JSON.stringify(uses)] });
+    const groups = run(input, { map: mapToUses(words), reduce: (...uses) => [JSON.stringify(uses)] });
     const keys = read(groups).map((line) => (JSON.parse(line) as Uses)[0]);
     const mean = words.value() / keys.length;
     return run(groups, {
@@ -48,9 +48,9 @@ export const frequentFlow: FlowDriver = {
   parameters: [],
   dataflow({ input, accumulator }) {
     const words = accumulator('words');
-    const groups = input.flatMap(usesIn(words)).groupByKey().cache();
-    const different = groups.count();
-    const mean = words.value() / different;
+    const groups = input.flatMap(mapToUses(words)).groupByKey().cache();
+    const distinctWords = groups.count();
+    const mean = words.value() / distinctWords;
     return groups
       .filter(([, lengths]) => lengths.length >= mean)
       .sortByKey()
@@ -67,15 +67,16 @@ export const frequent: Example = {
       wordsOf(line).map((word) => [keyOf(word), line.length] as const),
     );
     const groups = Map.groupBy(uses, ([key]) => key);
-    const keys = [...groups].filter(([, own]) => own.length >= uses.length / groups.size).map(([key]) => key);
-    const numbers = keys.filter((key) => typeof key === 'number').sort((a, b) => a - b);
-    const texts = keys.filter((key) => typeof key === 'string').sort();
-    return {
-      lines: [...numbers, ...texts].map((key) =>
-        lineOf([key, (groups.get(key) ?? []).map(([, length]) => length)]),
-      ),
-      counters: counted('words', uses.length),
-    };
+    const mean = uses.length / groups.size;
+    const frequentWords = [...groups]
+      .map(([key, group]): Uses => [key, group.map(([, length]) => length)])
+      .filter(([, lengths]) => lengths.length >= mean);
+    // The engines sort with `compareKeys`, so the expected order must not depend on it.
+    const numbers = frequentWords.filter(([key]) => typeof key === 'number');
+    const texts = frequentWords.filter(([key]) => typeof key === 'string');
+    numbers.sort(([a], [b]) => Number(a) - Number(b));
+    texts.sort(([a], [b]) => (a < b ? -1 : 1));
+    return { lines: [...numbers, ...texts].map(lineOf), counters: counted('words', uses.length) };
   },
   *generate(random, lines) {
     for (let line = 0; line < lines; line++)

@@ -5,25 +5,24 @@ import { sentence, wordsOf, type Example, type FlowDriver, type RoundsDriver } f
 type Table = 'left' | 'right';
 
 /** Throws for a line that is neither empty nor a row, because a join would silently leave it out. */
-function rowIn(line: string): { readonly table: string; readonly key: string; readonly text: string }[] {
+function parseRow(line: string): { readonly table: string; readonly key: string; readonly text: string }[] {
   const [table = '', key = '', ...words] = wordsOf(line);
   if (table === '') return [];
   if ((table === 'left' || table === 'right') && key !== '') return [{ table, key, text: words.join(' ') }];
   throw new TypeError('expected "left" or "right", a key and a text, separated by spaces or tabs');
 }
 
-function rowsOf(wanted: Table, line: string): Pair<string, string>[] {
-  return rowIn(line).flatMap(({ table, key, text }) => (table === wanted ? [[key, text]] : []));
+function parseRowOfTable(wanted: Table, line: string): Pair<string, string>[] {
+  return parseRow(line).flatMap(({ table, key, text }) => (table === wanted ? [[key, text]] : []));
 }
 
-/** Pairs each row on the left with each row on the right that has the same key. */
 function joinLines(lines: readonly string[]): string[] {
   const rights = Map.groupBy(
-    lines.flatMap((line) => rowsOf('right', line)),
+    lines.flatMap((line) => parseRowOfTable('right', line)),
     ([key]) => key,
   );
   return lines
-    .flatMap((line) => rowsOf('left', line))
+    .flatMap((line) => parseRowOfTable('left', line))
     .flatMap(([key, left]) => (rights.get(key) ?? []).map(([, right]) => `${key} ${left} ${right}`));
 }
 
@@ -31,7 +30,7 @@ export const joinRounds: RoundsDriver = {
   parameters: [],
   mapreduce: ({ input, run }) =>
     run<string, string>(input, {
-      map: (line) => rowIn(line).map(({ key }) => [key, line]),
+      map: (line) => parseRow(line).map(({ key }) => [key, line]),
       reduce: (_, lines) => joinLines(lines),
     }),
 };
@@ -40,8 +39,8 @@ export const joinFlow: FlowDriver = {
   parameters: [],
   dataflow: ({ input }) =>
     input
-      .flatMap((line) => rowsOf('left', line))
-      .join(input.flatMap((line) => rowsOf('right', line)))
+      .flatMap((line) => parseRowOfTable('left', line))
+      .join(input.flatMap((line) => parseRowOfTable('right', line)))
       .map(([key, [left, right]]) => `${key} ${left} ${right}`),
 };
 

@@ -7,7 +7,14 @@
  */
 import { equal, type JsonObject } from '../../../harness/base/json.ts';
 import type { Files, Pair } from './api.ts';
-import { counted, countIn, wordsOf, type Example, type FlowDriver, type RoundsDriver } from './example.ts';
+import {
+  counted,
+  countParameter,
+  wordsOf,
+  type Example,
+  type FlowDriver,
+  type RoundsDriver,
+} from './example.ts';
 
 type Point = readonly number[];
 /** The points that are nearest to a centre. `distance` is the squared distance of the farthest from that centre. */
@@ -17,36 +24,39 @@ type Cluster = {
   readonly farthest: Point;
   readonly distance: number;
 };
-/** A cluster, with the index of its centre. */
-type Numbered = Pair<number, Cluster>;
+type IndexedCluster = Pair<number, Cluster>;
 
 /** Up to this k, each pass adds one centre. Above, it adds several, so that a job has few stages. */
 const SEEDING_PASSES = 32;
 
-/** @param centre any centre, which gives the number of coordinates */
-function pointsIn(line: string, centre?: Point): Point[] {
+/** The line's point, or none if the line is empty. It must have as many coordinates as `centre`. */
+function parsePoint(line: string, centre?: Point): Point[] {
   const words = wordsOf(line);
-  // 1.000 can mean one or a thousand.
-  const wrong = words.find((word) => !Number.isSafeInteger(Number(word)) || /\.\d{3}$/.test(word));
-  if (wrong !== undefined)
-    throw new TypeError(`expected whole numbers separated by spaces or tabs, got "${wrong}"`);
+  // A word such as 1.000 is rejected as ambiguous, because it can mean one or a thousand.
+  const invalid = words.find((word) => !Number.isSafeInteger(Number(word)) || /\.\d{3}$/.test(word));
+  if (invalid !== undefined)
+    throw new TypeError(`expected whole numbers separated by spaces or tabs, got "${invalid}"`);
   if (words.length === 0) return [];
   if (centre !== undefined && centre.length !== words.length)
     throw new RangeError(`expected ${centre.length} coordinates as in the first point, got ${words.length}`);
   return [words.map(Number)];
 }
 
-/** Of two centres at the same distance, the earlier one wins. Without centres, all points are equally far. */
-function assign(point: Point, centres: readonly Point[]): Numbered {
-  let [best, least] = [0, centres.length === 0 ? 1 : Infinity];
+/** Assigns a point to the nearest centre. Of two centres at the same distance, the earlier one wins. */
+function assign(point: Point, centres: readonly Point[]): IndexedCluster {
+  let nearest = 0;
+  // The first pass has no centres. Equal positive distances then make the first point the first centre.
+  let shortest = centres.length === 0 ? 1 : Infinity;
   for (const [index, centre] of centres.entries()) {
     const distance = point.reduce((sum, value, axis) => sum + (value - centre[axis]) ** 2, 0);
-    if (distance < least) [best, least] = [index, distance];
+    if (distance >= shortest) continue;
+    nearest = index;
+    shortest = distance;
   }
-  return [best, { points: 1, sums: point, farthest: point, distance: least }];
+  return [nearest, { points: 1, sums: point, farthest: point, distance: shortest }];
 }
 
-/** The first pass only finds the first point. Points with other numbers of coordinates are refused in the second. */
+/** Tolerates missing coordinates, because `parsePoint` can reject such points only from the second pass on. */
 function merge(a: Cluster, b: Cluster): Cluster {
   const { farthest, distance } = b.distance > a.distance ? b : a;
   const sums = a.sums.map((sum, axis) => sum + (b.sums.at(axis) ?? 0));
@@ -57,39 +67,49 @@ function meanOf({ points, sums }: Cluster): Point {
   return sums.map((sum) => Math.round(sum / points));
 }
 
-function lineOf([index, cluster]: Numbered): string {
+function lineOf([index, cluster]: IndexedCluster): string {
   return [index, ...meanOf(cluster)].join(' ');
 }
 
 /** A cluster as a line of the file that a round hands to the driver, which needs only the mean of the sums. */
-function rowOf([index, cluster]: Numbered): string {
+function rowOf([index, cluster]: IndexedCluster): string {
   return [index, cluster.distance, ...meanOf(cluster), ...cluster.farthest].join(' ');
 }
 
-function clusterIn(row: string): Numbered {
-  const [index, distance, ...both] = wordsOf(row).map(Number);
+function parseCluster(row: string): IndexedCluster {
+  const [index, distance, ...coordinates] = wordsOf(row).map(Number);
+  const half = coordinates.length / 2;
   return [
     index,
-    { points: 1, distance, sums: both.slice(0, both.length / 2), farthest: both.slice(both.length / 2) },
+    { points: 1, distance, sums: coordinates.slice(0, half), farthest: coordinates.slice(half) },
   ];
 }
 
-/** Makes passes over the points. The clusters of the last one are the result. */
-function improve(parameters: JsonObject, pass: (centres: readonly Point[]) => readonly Numbered[]): void {
-  const k = countIn(parameters, 'k', 3);
-  let left = countIn(parameters, 'iterations', 10);
-  for (let centres: readonly Point[] = []; ;) {
+/** Calls `pass` until the centres converge or the iterations are used up. Passes that add centres do not count. */
+function iterate(
+  parameters: JsonObject,
+  pass: (centres: readonly Point[]) => readonly IndexedCluster[],
+): void {
+  const k = countParameter(parameters, 'k', 3);
+  let iterationsLeft = countParameter(parameters, 'iterations', 10);
+  let centres: readonly Point[] = [];
+  while (iterationsLeft > 0) {
     const numbered = pass(centres).toSorted(([a], [b]) => a - b);
     const clusters = numbered.map(([, cluster]) => cluster);
-    const kept = numbered.flatMap(([index]) => centres.slice(index, index + 1));
-    const added = clusters
+    const centresWithPoints = centres.filter((_, index) => numbered.some(([used]) => used === index));
+    const newCentres = clusters
       .filter(({ distance }) => distance > 0)
       .sort((a, b) => b.distance - a.distance)
-      .slice(0, Math.min(k - kept.length, Math.ceil(k / SEEDING_PASSES)));
-    const next =
-      added.length > 0 ? [...kept, ...added.map(({ farthest }) => farthest)] : clusters.map(meanOf);
-    if (added.length === 0 && (--left === 0 || equal(next, centres))) return;
-    centres = next;
+      .slice(0, Math.min(k - centresWithPoints.length, Math.ceil(k / SEEDING_PASSES)))
+      .map(({ farthest }) => farthest);
+    if (newCentres.length > 0) {
+      centres = [...centresWithPoints, ...newCentres];
+      continue;
+    }
+    const means = clusters.map(meanOf);
+    if (equal(means, centres)) return;
+    centres = means;
+    iterationsLeft--;
   }
 }
 
@@ -100,20 +120,20 @@ export const kMeansRounds: RoundsDriver = {
   mapreduce({ input, parameters, accumulator, run, read }) {
     const lines = accumulator('lines');
     let last: Files = [];
-    improve(parameters, (centres) => {
+    iterate(parameters, (centres) => {
       last = run(input, {
         map(line) {
           if (centres.length === 0) lines.add();
-          return pointsIn(line, centres.at(0)).map((point) => assign(point, centres));
+          return parsePoint(line, centres.at(0)).map((point) => assign(point, centres));
         },
         combine: merge,
         reduce: (index, clusters) => [rowOf([index, clusters.reduce(merge)])],
         partitions: 1,
       });
-      return read(last).map(clusterIn);
+      return read(last).map(parseCluster);
     });
     return run(last, {
-      map: (line) => [clusterIn(line)],
+      map: (line) => [parseCluster(line)],
       reduce: (index, [cluster]) => [lineOf([index, cluster])],
       partitions: 1,
     });
@@ -124,14 +144,18 @@ export const kMeansFlow: FlowDriver = {
   parameters: PARAMETERS,
   dataflow({ input, parameters, accumulator, broadcast }) {
     const lines = accumulator('lines');
-    let points = input.flatMap((line) => (lines.add(), pointsIn(line)));
+    let points = input.flatMap((line) => {
+      lines.add();
+      return parsePoint(line);
+    });
     let last = points.map((point) => assign(point, []));
-    improve(parameters, (known) => {
+    iterate(parameters, (known) => {
       const centres = broadcast(known);
       last = points.map((point) => assign(point, centres.value)).reduceByKey(merge, 1);
       const clusters = last.collect();
-      const first = clusters.at(0)?.[1].farthest;
-      if (known.length === 0) points = input.flatMap((line) => pointsIn(line, first)).cache();
+      const firstPoint = clusters.at(0)?.[1].farthest;
+      // Later passes must not count the lines again, and can check each point against the first.
+      if (known.length === 0) points = input.flatMap((line) => parsePoint(line, firstPoint)).cache();
       return clusters;
     });
     return last.map(lineOf);
@@ -144,13 +168,14 @@ export const kMeans: Example = {
   ordered: false,
   sequential(input, parameters) {
     const lines = [...input];
-    let last: Numbered[] = [];
-    improve(parameters, (centres) => {
+    let last: IndexedCluster[] = [];
+    iterate(parameters, (centres) => {
       const assigned = lines
-        .flatMap((line) => pointsIn(line, centres.at(0)))
+        .flatMap((line) => parsePoint(line, centres.at(0)))
         .map((point) => assign(point, centres));
       const groups = [...Map.groupBy(assigned, ([index]) => index)];
-      return (last = groups.map(([index, own]) => [index, own.map(([, cluster]) => cluster).reduce(merge)]));
+      last = groups.map(([index, group]) => [index, group.map(([, cluster]) => cluster).reduce(merge)]);
+      return last;
     });
     return { lines: last.map(lineOf), counters: counted('lines', lines.length) };
   },

@@ -6,7 +6,7 @@ import type { Pair } from './api.ts';
 import {
   add,
   counted,
-  countIn,
+  countParameter,
   fieldsOf,
   wordAt,
   zipf,
@@ -15,14 +15,13 @@ import {
   type RoundsDriver,
 } from './example.ts';
 
-/** The initial rank of every page. */
-const ONE = 10_000;
+const INITIAL_RANK = 10_000;
 const DAMPING = 0.85;
 const ITERATIONS = 10;
 /** A generated page has up to this many links, and half as many on average. */
 const LINKS_MAX = 50;
 
-function linksIn(line: string): Pair<string, string[]>[] {
+function parseLinks(line: string): Pair<string, string[]>[] {
   const words = fieldsOf(line);
   return words.length === 0 ? [] : [[words[0], words.slice(1)]];
 }
@@ -36,25 +35,33 @@ function shares(page: string, links: readonly string[], rank: number): Pair<stri
 }
 
 function rankOf(received: number): number {
-  return Math.round((1 - DAMPING) * ONE + DAMPING * received);
+  return Math.round((1 - DAMPING) * INITIAL_RANK + DAMPING * received);
 }
 
-/** A value that MapReduce shuffles to a page: a share of rank, alone or with the page's own lists of links as text. */
-type Mail = number | readonly [rank: number, ...lists: string[]];
+/**
+ * What MapReduce shuffles to a page: a share of rank, alone or with the page's own links. The links travel with the
+ * rank, because a round has no other way to pass them on. Each list has the links of one input line.
+ */
+type Contribution = number | readonly [rank: number, ...linkLists: string[]];
 
-function mailFrom(page: string, rank: number, lists: readonly string[]): Pair<string, Mail>[] {
-  const own: Pair<string, Mail>[] = [[page, [0, ...lists]]];
-  return own.concat(...lists.map((list) => shares(page, list === '' ? [] : list.split(' '), rank)));
+function contributionsFrom(
+  page: string,
+  rank: number,
+  lists: readonly string[],
+): Pair<string, Contribution>[] {
+  const toSelf: Pair<string, Contribution>[] = [[page, [0, ...lists]]];
+  return toSelf.concat(...lists.map((list) => shares(page, list === '' ? [] : list.split(' '), rank)));
 }
 
-function opened(mail: Mail): Exclude<Mail, number> {
-  return typeof mail === 'number' ? [mail] : mail;
+function asTuple(contribution: Contribution): Exclude<Contribution, number> {
+  return typeof contribution === 'number' ? [contribution] : contribution;
 }
 
-function merge(a: Mail, b: Mail): Mail {
+function merge(a: Contribution, b: Contribution): Contribution {
   if (typeof a === 'number' && typeof b === 'number') return a + b;
-  const [[rank, ...lists], [more, ...others]] = [opened(a), opened(b)];
-  return [rank + more, ...lists, ...others];
+  const [rankA, ...listsA] = asTuple(a);
+  const [rankB, ...listsB] = asTuple(b);
+  return [rankA + rankB, ...listsA, ...listsB];
 }
 
 const PARAMETERS = ['iterations'];
@@ -63,22 +70,30 @@ export const pageRankRounds: RoundsDriver = {
   parameters: PARAMETERS,
   mapreduce({ input, parameters, accumulator, run }) {
     const lines = accumulator('lines');
-    const first = (line: string): Pair<string, Mail>[] => {
+    const mapInput = (line: string): Pair<string, Contribution>[] => {
       lines.add();
-      return linksIn(line).flatMap(([page, links]) => mailFrom(page, ONE, [links.join(' ')]));
+      return parseLinks(line).flatMap(([page, links]) =>
+        contributionsFrom(page, INITIAL_RANK, [links.join(' ')]),
+      );
     };
-    const later = (line: string): Pair<string, Mail>[] => {
+    const mapPreviousRound = (line: string): Pair<string, Contribution>[] => {
       const [page, rank, ...lists] = line.split('\t');
-      return mailFrom(page, Number(rank), lists);
+      return contributionsFrom(page, Number(rank), lists);
     };
     let files = input;
-    for (let left = countIn(parameters, 'iterations', ITERATIONS); left > 0; left--) {
+    for (
+      let roundsLeft = countParameter(parameters, 'iterations', ITERATIONS);
+      roundsLeft > 0;
+      roundsLeft--
+    ) {
       files = run(files, {
-        map: files === input ? first : later,
+        map: files === input ? mapInput : mapPreviousRound,
         combine: merge,
-        reduce(page, mail) {
-          const [received, ...lists] = opened(mail.reduce(merge));
-          return [left === 1 ? `${page} ${rankOf(received)}` : [page, rankOf(received), ...lists].join('\t')];
+        reduce(page, contributions) {
+          const [received, ...lists] = asTuple(contributions.reduce(merge));
+          return [
+            roundsLeft === 1 ? `${page} ${rankOf(received)}` : [page, rankOf(received), ...lists].join('\t'),
+          ];
         },
       });
     }
@@ -92,11 +107,15 @@ export const pageRankFlow: FlowDriver = {
     const lines = accumulator('lines');
     const parse = (line: string): Pair<string, string[]>[] => {
       lines.add();
-      return linksIn(line);
+      return parseLinks(line);
     };
     const graph = input.flatMap(parse).partitionByKey().cache();
-    let sent = graph.flatMap(([page, links]) => shares(page, links, ONE));
-    for (let left = countIn(parameters, 'iterations', ITERATIONS); left > 1; left--) {
+    let sent = graph.flatMap(([page, links]) => shares(page, links, INITIAL_RANK));
+    for (
+      let roundsLeft = countParameter(parameters, 'iterations', ITERATIONS);
+      roundsLeft > 1;
+      roundsLeft--
+    ) {
       const ranks = sent.reduceByKey(add).mapValues(rankOf);
       sent = graph.join(ranks).flatMap(([page, [links, rank]]) => shares(page, links, rank));
     }
@@ -110,12 +129,16 @@ export const pageRank: Example = {
   ordered: false,
   sequential(input, parameters) {
     const lines = [...input];
-    const graph = lines.flatMap(linksIn);
+    const graph = lines.flatMap(parseLinks);
     let ranks = new Map<string, number>();
-    for (let left = countIn(parameters, 'iterations', ITERATIONS); left > 0; left--) {
+    for (
+      let roundsLeft = countParameter(parameters, 'iterations', ITERATIONS);
+      roundsLeft > 0;
+      roundsLeft--
+    ) {
       const received = new Map<string, number>();
       for (const [page, links] of graph) {
-        for (const [to, share] of shares(page, links, ranks.get(page) ?? ONE))
+        for (const [to, share] of shares(page, links, ranks.get(page) ?? INITIAL_RANK))
           received.set(to, (received.get(to) ?? 0) + share);
       }
       ranks = new Map(Array.from(received, ([page, sum]) => [page, rankOf(sum)]));

@@ -4,17 +4,20 @@
  */
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { Pair } from './api.ts';
-import { counted, countIn, fieldsOf, wordAt, type Example, type FlowDriver } from './example.ts';
+import { counted, countParameter, fieldsOf, wordAt, type Example, type FlowDriver } from './example.ts';
 
 const STEPS_PER_CHECKPOINT = 2;
 /** A generated page has fewer links than this. */
 const LINKS_BOUND = 3;
 
-function settingsIn(parameters: JsonObject): { readonly sources: number; readonly iterations: number } {
-  return { sources: countIn(parameters, 'sources', 1), iterations: countIn(parameters, 'iterations', 10) };
+function parseSettings(parameters: JsonObject): { readonly sources: number; readonly iterations: number } {
+  return {
+    sources: countParameter(parameters, 'sources', 1),
+    iterations: countParameter(parameters, 'iterations', 10),
+  };
 }
 
-function linksIn(line: string): Pair<string, string>[] {
+function parseLinks(line: string): Pair<string, string>[] {
   const [page, ...links] = fieldsOf(line);
   return links.map((link) => [page, link]);
 }
@@ -22,10 +25,14 @@ function linksIn(line: string): Pair<string, string>[] {
 export const reachableFlow: FlowDriver = {
   parameters: ['sources', 'iterations'],
   dataflow({ input, parameters, accumulator }) {
-    const { sources, iterations } = settingsIn(parameters);
+    const { sources, iterations } = parseSettings(parameters);
     const lines = accumulator('lines');
     const pages = input.flatMap((line) => fieldsOf(line).slice(0, 1));
-    const links = input.flatMap((line) => (lines.add(), linksIn(line))).partitionByKey();
+    const unpartitioned = input.flatMap((line) => {
+      lines.add();
+      return parseLinks(line);
+    });
+    const links = unpartitioned.partitionByKey();
     const first = new Set(pages.take(sources));
     let reached = pages.filter((page) => first.has(page));
     for (let step = 1; step <= iterations; step++) {
@@ -41,17 +48,14 @@ export const reachable: Example = {
   ...reachableFlow,
   ordered: false,
   sequential(input, parameters) {
-    const { sources, iterations } = settingsIn(parameters);
+    const { sources, iterations } = parseSettings(parameters);
     const lines = [...input];
     const rows = lines.map(fieldsOf).filter((row) => row.length > 0);
     let reached = new Set(rows.slice(0, sources).map(([page]) => page));
-    for (let step = 0; step < iterations; step++)
-      reached = new Set(
-        rows
-          .filter(([page]) => reached.has(page))
-          .flat()
-          .concat([...reached]),
-      );
+    for (let step = 0; step < iterations; step++) {
+      const linked = rows.filter(([page]) => reached.has(page)).flat();
+      reached = new Set([...linked, ...reached]);
+    }
     return { lines: [...reached], counters: counted('lines', lines.length) };
   },
   *generate(random, pages) {

@@ -5,9 +5,9 @@ import { canonical, isJsonObject } from '../../../harness/base/json.ts';
 import type { Claim, Need } from '../../../harness/run/target/claim.ts';
 import { checked, narrowTo, safe } from '../claims.ts';
 
-const CONTENDERS = 'run longer, with several clients';
+const REMEDY = 'run longer, with several clients';
 
-/** Whether the operation gives the lock back. A holder of `outsideLock` may die instead. */
+/** Whether the operation releases the lock. In `outsideLock`, a release with `dies` abandons it instead. */
 function releases({ f, value }: Operation): boolean {
   return (f === 'release' || f === 'resign') && !(isJsonObject(value) && value['dies'] === true);
 }
@@ -16,17 +16,16 @@ function releases({ f, value }: Operation): boolean {
  * Whether a request for a lock began or ended while another process had an unreleased grant, and `test` accepts that
  * request and grant. `test` sees each request twice: at its invocation, without a completion, and at its completion.
  */
-function meetsHolder(history: History, test: (request: Call, grant: Call) => boolean): boolean {
-  const open = new Map<Operation['process'], Operation>();
+function someRequestMeetsHolder(history: History, test: (request: Call, grant: Call) => boolean): boolean {
+  const invocations = new Map<Operation['process'], Operation>();
   const grants = new Map<string, Map<Operation['process'], Call>>();
   for (const entry of history.filter(isClient)) {
     const { process } = entry;
-    if (entry.type === 'invoke') open.set(process, entry);
-    const invoke = open.get(process) ?? entry;
+    if (entry.type === 'invoke') invocations.set(process, entry);
+    const invoke = invocations.get(process) ?? entry;
     const call: Call = { invoke, completion: invoke === entry ? undefined : entry };
     const lock = canonical(invoke.key ?? null);
-    const holders = grants.get(lock) ?? new Map<Operation['process'], Call>();
-    grants.set(lock, holders);
+    const holders = grants.getOrInsertComputed(lock, () => new Map());
     if (releases(invoke)) holders.delete(process);
     const rivals = asksForLock(invoke) ? [...holders].filter(([holder]) => holder !== process) : [];
     if (rivals.some(([, grant]) => test(call, grant))) return true;
@@ -46,28 +45,31 @@ function contends({ invoke, completion = invoke }: Call, grant: Call): boolean {
 /** An item for a claim's `needs`, which is met if a client requested a lock while another client held it. */
 export const lockContended: Need = {
   unmet: 'the run never had lock contention',
-  remedy: CONTENDERS,
-  isMet: ({ history }) => meetsHolder(history, contends),
+  remedy: REMEDY,
+  isMet: ({ history }) => someRequestMeetsHolder(history, contends),
 };
 
 export const writerWaited: Need = {
   unmet: 'the run never had a writer contend with readers',
-  remedy: CONTENDERS,
+  remedy: REMEDY,
   isMet: ({ history }) =>
-    meetsHolder(history, (request, grant) => isShared(grant) && contends(request, grant)),
+    someRequestMeetsHolder(history, (request, grant) => isShared(grant) && contends(request, grant)),
 };
 
 /** An item for a claim's `needs`, which is met if a client acquired a lock that the previous holder never released. */
 export const holderDied: Need = {
   unmet: 'the run never had an abandoned lock taken over',
-  remedy: CONTENDERS,
+  remedy: REMEDY,
   isMet: ({ history }) =>
-    meetsHolder(history, (request, grant) => isGrant(request) && !(isShared(request) && isShared(grant))),
+    someRequestMeetsHolder(
+      history,
+      (request, grant) => isGrant(request) && !(isShared(request) && isShared(grant)),
+    ),
 };
 
 const staleHolderWrote: Need = {
   unmet: 'the run never had a client use a stale fencing token',
-  remedy: CONTENDERS,
+  remedy: REMEDY,
   isMet: (run) =>
     run.history.some(({ type, error }) => type === 'fail' && error === 'stale-token') ||
     Number(checked(run, 'fencing')?.details?.['effectsOutOfOrder']) > 0,

@@ -1,12 +1,9 @@
 /**
- * The client of a lock and of the resource that it guards: acquire the lock, work, release it. It is the same
- * for all locks here; the protocol of each lock is behind a `LockService` (lock-service.ts).
+ * The client of a lock and of the resource that it guards. A `LockService` hides the protocol of each lock. Each
+ * process is one holder, and keeps its grant until it releases the lock.
  *
- * A client continues to work after its lease has ended, like a process that was paused and does not know it.
- * The resource must refuse it then. Only the end of the lease that the client *reports* (`untilMs`) is
- * computed with care.
- *
- * Each process is one holder. It keeps its grant for a lock until it releases the lock.
+ * On purpose, a client continues to work after its lease has ended, like a process that was paused and does not know
+ * it. The resource must reject it then. The client only reports the end of the lease (`untilMs`), for the checkers.
  */
 import type {
   Client,
@@ -26,8 +23,7 @@ const WRITE_MS = 200;
 
 const NOT_HELD: Completion = { type: 'fail', error: 'not-held' };
 
-/** The value as a client read it before its write. */
-interface Found {
+interface VersionedIds {
   readonly ids: readonly Json[];
   readonly version: number;
 }
@@ -37,8 +33,7 @@ class LockClient implements Client {
   readonly #service: LockService;
   readonly #resource: NodeId;
   readonly #held = new Map<string, Grant>();
-  /** Number of acquires and updates so far. Together with the session it makes unique names. */
-  #count = 0;
+  #namesUsed = 0;
 
   constructor(context: ClientContext, service: LockService) {
     this.#context = context;
@@ -47,13 +42,13 @@ class LockClient implements Client {
   }
 
   invoke({ f, value, key = null }: Invocation, timeoutMs: number): Promise<Completion> {
-    const begun = this.#context.now();
-    const deadline = begun + timeoutMs;
+    const startedAt = this.#context.now();
+    const deadline = startedAt + timeoutMs;
     switch (f) {
       case 'acquire':
-        return this.#acquire(key, value, begun, deadline);
+        return this.#acquire(key, value, startedAt, deadline);
       case 'renew':
-        return this.#underLock(key, (grant) => this.#renew(key, grant, begun, deadline));
+        return this.#underLock(key, (grant) => this.#renew(key, grant, startedAt, deadline));
       case 'release':
         return this.#underLock(key, (grant) => this.#release(key, grant, deadline));
       case 'update':
@@ -74,27 +69,27 @@ class LockClient implements Client {
     }
   }
 
-  async #acquire(lock: Json, value: Json, begun: number, deadline: number): Promise<Completion> {
-    const asked = await this.#service.acquire(lock, this.#name(), deadline, value);
-    return asked.kind === 'done' ? this.#granted(lock, asked.value, begun) : notDone(asked);
+  async #acquire(lock: Json, value: Json, startedAt: number, deadline: number): Promise<Completion> {
+    const result = await this.#service.acquire(lock, this.#uniqueName(), deadline, value);
+    return result.kind === 'done' ? this.#keepGrant(lock, result.value, startedAt) : toCompletion(result);
   }
 
-  async #renew(lock: Json, grant: Grant, begun: number, deadline: number): Promise<Completion> {
-    const asked = await this.#service.renew(lock, grant, deadline);
-    return asked.kind === 'done' ? this.#granted(lock, asked.value, begun) : notDone(asked);
+  async #renew(lock: Json, grant: Grant, startedAt: number, deadline: number): Promise<Completion> {
+    const result = await this.#service.renew(lock, grant, deadline);
+    return result.kind === 'done' ? this.#keepGrant(lock, result.value, startedAt) : toCompletion(result);
   }
 
-  #granted(lock: Json, grant: Grant, begun: number): Completion {
+  #keepGrant(lock: Json, grant: Grant, startedAt: number): Completion {
     this.#held.set(canonical(lock), grant);
     const { token, validUntil, mode } = grant;
-    const told = { token, untilMs: validUntil - begun };
-    return { type: 'ok', value: mode === undefined ? told : { ...told, mode } };
+    const value = { token, untilMs: validUntil - startedAt };
+    return { type: 'ok', value: mode === undefined ? value : { ...value, mode } };
   }
 
   async #release(lock: Json, grant: Grant, deadline: number): Promise<Completion> {
     this.#held.delete(canonical(lock));
-    const asked = await this.#service.release(lock, grant, deadline);
-    return asked.kind === 'done' ? { type: 'ok', value: null } : notDone(asked);
+    const result = await this.#service.release(lock, grant, deadline);
+    return result.kind === 'done' ? { type: 'ok', value: null } : toCompletion(result);
   }
 
   async #underLock(
@@ -116,11 +111,11 @@ class LockClient implements Client {
     deadline: number,
   ): Promise<Completion> {
     const read = await this.#call('read', { key, ...guard }, deadline);
-    const found = foundIn(read);
+    const found = parseRead(read);
     // Only the read was sent, so nothing was written.
     if (found === undefined) return { type: 'fail', error: errorOf(read) };
     if (!(await this.#think(value, deadline))) return { type: 'fail', error: 'no time was left to write' };
-    const id = this.#name();
+    const id = this.#uniqueName();
     const { ids, version } = found;
     const condition = guard.token === undefined ? { expected: version } : guard;
     const body = { key, id, holder: this.#context.session, value: [...ids, id], base: version, ...condition };
@@ -144,20 +139,17 @@ class LockClient implements Client {
   async #examine(key: Json, value: Json, { token, mode }: Grant, deadline: number): Promise<Completion> {
     const body = { key, token, shared: mode === 'read' };
     const first = await this.#call('read', body, deadline);
-    const before = foundIn(first);
+    const before = parseRead(first);
     if (before === undefined) return { type: 'fail', error: errorOf(first) };
     if (!(await this.#think(value, deadline))) return { type: 'fail', error: 'no time was left to read' };
     const second = await this.#call('read', body, deadline);
-    const after = foundIn(second);
+    const after = parseRead(second);
     if (after === undefined) return { type: 'fail', error: errorOf(second) };
     const found = { before: before.version, after: after.version };
     return { type: 'ok', value: found, node: this.#resource };
   }
 
-  /**
-   * Waits for the think time, which simulates work under the lock. The operation's value gives it in lease lengths, so
-   * some clients outlast their lease. Returns false if the operation has too little time left.
-   */
+  /** Simulates work under the lock, for `value.think` lease lengths. Returns false if too little time is left. */
   async #think(value: Json, deadline: number): Promise<boolean> {
     const { think = 0 } = isJsonObject(value) ? value : {};
     const ms = typeof think === 'number' ? think * TTL_MS : 0;
@@ -177,17 +169,16 @@ class LockClient implements Client {
     return this.#context.call(this.#resource, path, body, leftMs);
   }
 
-  /** A name that is unique in this run. */
-  #name(): string {
-    return `${this.#context.session}.${++this.#count}`;
+  #uniqueName(): string {
+    return `${this.#context.session}.${++this.#namesUsed}`;
   }
 }
 
-function notDone(asked: NotDone): Completion {
-  return { type: asked.kind === 'refused' ? 'fail' : 'info', error: asked.error };
+function toCompletion(result: NotDone): Completion {
+  return { type: result.kind === 'refused' ? 'fail' : 'info', error: result.error };
 }
 
-function foundIn(reply: Reply): Found | undefined {
+function parseRead(reply: Reply): VersionedIds | undefined {
   if (reply.kind !== 'answer' || !isJsonObject(reply.body)) return undefined;
   const { value = null, version } = reply.body;
   if (typeof version !== 'number') return undefined;

@@ -22,7 +22,7 @@ import {
   type RequestHandler,
   type RunningNode,
 } from '../../../harness/node/program.ts';
-import { assertSynced, checked, DurableState } from '../storage/durable-state.ts';
+import { assertSynced, assertDurable, DurableState } from '../storage/durable-state.ts';
 import { unknownRecord } from '../storage/record.ts';
 import { keyOf, numberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
@@ -43,12 +43,10 @@ export interface Lease {
 
 export interface AcquireRequest {
   readonly key: string;
-  /** A unique name for this acquire. */
   readonly owner: string;
   readonly ttlMs: number;
 }
 
-/** A change of the table of locks, as stored on disk. */
 export type LockChange =
   | { readonly type: 'grant'; readonly key: string; readonly owner: string; readonly ttlMs: number }
   | { readonly type: 'release'; readonly key: string }
@@ -58,7 +56,7 @@ export class LockServer implements RunningNode {
   protected readonly context: NodeContext;
   protected readonly state: DurableState;
   readonly #leases = new Map<string, Lease>();
-  /** The greatest fencing token of each lock, the least recently raised first. */
+  /** The greatest fencing token of each lock, the least recently raised first. `#forgotten` covers all other locks. */
   readonly #fences = new Map<string, number>();
   readonly #maxFences: number;
   #forgotten = 0;
@@ -71,7 +69,7 @@ export class LockServer implements RunningNode {
   }
 
   async start(): Promise<void> {
-    await this.state.recover((record) => this.recovered(changeOf(record)));
+    await this.state.recover((record) => this.recovered(parseChange(record)));
     sometimes(this.#leases.size > 0, 'a lease survives a restart');
     this.context.clients.serve(withinLimits(this.handlers()));
   }
@@ -85,11 +83,10 @@ export class LockServer implements RunningNode {
   protected handlers(): Readonly<Record<string, RequestHandler>> {
     return {
       renew: (body) => this.#renew(body),
-      release: (body) => checked(this.state, this.#release(body)),
+      release: (body) => assertDurable(this.state, this.#release(body)),
     };
   }
 
-  /** The clock that ends leases. */
   protected now(): number {
     return this.context.clock.monotonic();
   }
@@ -100,7 +97,8 @@ export class LockServer implements RunningNode {
   }
 
   protected grant({ key, owner, ttlMs }: AcquireRequest): void {
-    const [before, now] = [this.#leases.get(key), this.now()];
+    const before = this.#leases.get(key);
+    const now = this.now();
     always(before === undefined || before.expires <= now, 'a lock is granted only when it is free', { key });
     sometimes(before !== undefined, 'a lock is granted after a lease has run out');
     this.#record({ type: 'grant', key, owner, ttlMs });
@@ -135,7 +133,6 @@ export class LockServer implements RunningNode {
     // No client waits in line at this server.
   }
 
-  /** Called for each stored change when the node starts. */
   protected recovered(change: LockChange): void {
     this.#apply(change);
   }
@@ -153,13 +150,10 @@ export class LockServer implements RunningNode {
     return { ttlMs: lease.ttlMs };
   }
 
-  #assertLease(key: string, owner: string, leastEnd: number): void {
+  #assertLease(key: string, owner: string, earliestEnd: number): void {
     const lease = this.#leases.get(key);
-    always(
-      lease?.owner === owner && lease.expires >= leastEnd,
-      'a lease lasts as long as its owner is told',
-      { key },
-    );
+    const lastsLongEnough = lease?.owner === owner && lease.expires >= earliestEnd;
+    always(lastsLongEnough, 'a lease lasts as long as its owner is told', { key });
   }
 
   async #release(body: JsonObject): Promise<Json> {
@@ -195,15 +189,16 @@ export class LockServer implements RunningNode {
     if (key === FORGOTTEN) this.#forgotten = Math.max(this.#forgotten, fence);
     else this.#fences.set(key, fence);
     if (this.#fences.size <= this.#maxFences) return;
-    const [[oldest, last]] = this.#fences;
-    this.#fences.delete(oldest);
-    this.#keepFence(FORGOTTEN, last);
+    const [[oldestKey, oldestFence]] = this.#fences;
+    this.#fences.delete(oldestKey);
+    this.#keepFence(FORGOTTEN, oldestFence);
   }
 
+  /** The records of a rewritten journal, after asserting that they restore the current state. */
   #checkedImage(): LockChange[] {
     const records = [...this.#image()];
     const restored = new LockServer(this.context);
-    for (const record of records) restored.#apply(changeOf(record));
+    for (const record of records) restored.#apply(parseChange(record));
     const stateOf = (server: LockServer): Json => {
       const leases = [...server.#leases].map(([key, { owner, ttlMs }]) => [key, owner, ttlMs]);
       return [server.#forgotten, [...server.#fences], leases];
@@ -226,7 +221,7 @@ export function acquireRequest(body: JsonObject): AcquireRequest {
   return { key: keyOf(body), owner: textOf(body, 'owner'), ttlMs: numberOf(body, 'ttlMs') };
 }
 
-function changeOf(record: Json): LockChange {
+function parseChange(record: Json): LockChange {
   if (isJsonObject(record) && typeof record['key'] === 'string') {
     const { type, owner, ttlMs, fence } = record;
     if (type === 'grant' && typeof owner === 'string' && typeof ttlMs === 'number')

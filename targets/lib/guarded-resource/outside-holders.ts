@@ -4,7 +4,6 @@
  * outcome of every update is known. So the resource stores only a version and the greatest token. resource.ts explains
  * the rule for tokens.
  */
-import { getOrInsert } from '../../../harness/base/collections.ts';
 import { Refusal } from '../../../harness/node/program.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import type { Call, Perform } from '../../../harness/external/clients/client.ts';
@@ -27,8 +26,7 @@ export type Holders<Connection, Code = Perform<Json, Connection, string>> = Read
   Record<'acquire' | 'update' | 'release', Code> & Partial<Record<string, Code>>
 >;
 
-/** One lock in one run. */
-interface Guarded<Grant> {
+interface GuardedState<Grant> {
   /** By the holder's session. */
   readonly grants: Map<string, Grant>;
   version: number;
@@ -40,7 +38,12 @@ export function holdersOf<Grant, Connection>(
   protocol: LockProtocol<Grant, Connection>,
   isFenced: boolean,
 ): Holders<Connection> {
-  const guardedOf = locksOfRuns<Grant>();
+  // Each run has its own locks, because a new cluster restarts its tokens.
+  const locksByRun = new WeakMap<object, Map<string, GuardedState<Grant>>>();
+  const guardedOf = ({ run, key }: Call): GuardedState<Grant> =>
+    locksByRun
+      .getOrInsertComputed(run, () => new Map())
+      .getOrInsertComputed(key, () => ({ grants: new Map(), version: 0, greatestToken: -Infinity }));
   const grantOf = (call: Call): Grant => {
     const { grants } = guardedOf(call);
     if (!grants.has(call.session)) throw new Refusal('not-held');
@@ -56,12 +59,13 @@ export function holdersOf<Grant, Connection>(
       return { token, untilMs: leaseEnd(0, protocol.leaseMs) };
     },
     async update(call: Call<{ think: number }, Connection>) {
-      const [guarded, grant] = [guardedOf(call), grantOf(call)];
+      const guarded = guardedOf(call);
+      const grant = grantOf(call);
       const token = (isFenced ? protocol.token?.(grant) : null) ?? null;
-      admit(guarded, token);
+      acceptToken(guarded, token);
       const base = guarded.version;
       await call.sleep(Math.min(call.value.think * protocol.leaseMs, call.timeoutMs));
-      admit(guarded, token);
+      acceptToken(guarded, token);
       const version = ++guarded.version;
       return { id: `u${version}`, token, base, version };
     },
@@ -75,19 +79,8 @@ export function holdersOf<Grant, Connection>(
   };
 }
 
-function admit(guarded: Guarded<unknown>, token: number | null): void {
+function acceptToken(guarded: GuardedState<unknown>, token: number | null): void {
   if (token === null) return;
   if (token < guarded.greatestToken) throw new Refusal('stale-token');
   guarded.greatestToken = token;
-}
-
-/**
- * Returns a function that finds a call's lock. Each run has its own locks, because a new cluster restarts its tokens.
- */
-function locksOfRuns<Grant>(): (call: Call) => Guarded<Grant> {
-  const runs = new WeakMap<object, Map<string, Guarded<Grant>>>();
-  return ({ run, key }) => {
-    const locks = getOrInsert(runs, run, () => new Map<string, Guarded<Grant>>());
-    return getOrInsert(locks, key, () => ({ grants: new Map(), version: 0, greatestToken: -Infinity }));
-  };
 }

@@ -1,6 +1,5 @@
 /**
- * The node program of a cluster with locks. All nodes run the same program, and each finds out its role from
- * its name.
+ * The node program of a cluster with locks. All nodes run the same program, and each finds out its role from its name.
  */
 import type { NodeProgram } from '../../../harness/node/program.ts';
 import type { LockServer } from './lock-server.ts';

@@ -2,19 +2,14 @@
  * The resource that a lock guards: values by key, on a node of its own. It records durably which client wrote
  * what with which token. So mutual exclusion can be checked where it matters, at the effect.
  *
- * The resource checks fencing tokens (Kleppmann, "How to do distributed locking", 2016). For each key it
- * remembers the greatest token that it has seen, and refuses requests with a lower one. A *read* counts as
- * much as a write, and its token is durable before the answer. Otherwise a holder that reads, computes and
- * writes could lose a write of the previous holder, which was paused and writes in between. So with unique
- * tokens, read-compute-write is atomic whatever the locks do. Tokens that increase with each grant ensure
- * that the resource refuses the old holder and not the new one.
+ * For each key, the resource remembers the greatest fencing token that it has seen, and rejects lower ones (Kleppmann,
+ * "How to do distributed locking", 2016). A read raises that mark too, durably. Otherwise the previous holder could
+ * still write between the new holder's read and its write, and that update would be lost.
  *
- * Readers can share a lock. A reader must not be refused because of another reader, only because of a later
- * writer. A writer must be refused because of either. So the resource stores the greatest token of writers
- * separately.
+ * Readers can share a lock, so a reader is rejected only after a later writer. A writer is rejected after a later
+ * reader or writer. The resource therefore keeps the greatest token of writers separately.
  *
- * A client without a token can use optimistic concurrency: its write names the version that it expects to
- * overwrite.
+ * A client without a token can use optimistic concurrency: its write names the version that it expects to overwrite.
  */
 import { equal, type Json, type JsonObject, isJsonObject } from '../../../harness/base/json.ts';
 import { always, sometimes } from '../../../harness/node/assertions.ts';
@@ -24,7 +19,7 @@ import {
   type NodeStatus,
   type RunningNode,
 } from '../../../harness/node/program.ts';
-import { checked, DurableState } from '../storage/durable-state.ts';
+import { assertDurable, DurableState } from '../storage/durable-state.ts';
 import { unknownRecord } from '../storage/record.ts';
 import { keyOf, numberOf, optionalNumberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
@@ -33,17 +28,14 @@ import { LOCK_DEFAULTS, type LockOptions } from './options.ts';
 const FILE = 'resource.journal';
 
 type Effect = {
-  /** The writer's name for this write. */
   readonly id: string;
   readonly holder: string;
   readonly token: number | null;
   /** The version that the writer says it has read. */
   readonly base: number;
-  /** The version that this write created. */
   readonly version: number;
 };
 
-/** The state of one key. */
 interface Cell {
   value: Json;
   /** The greatest token seen, and the greatest token of clients that do not share the lock. */
@@ -78,11 +70,11 @@ export class GuardedResource implements RunningNode {
   }
 
   async start(): Promise<void> {
-    await this.#state.recover((record) => this.#apply(changeOf(record)));
+    await this.#state.recover((record) => this.#apply(parseChange(record)));
     this.#context.clients.serve(
       withinLimits({
-        read: (body) => checked(this.#state, this.#read(body)),
-        write: (body) => checked(this.#state, this.#write(body)),
+        read: (body) => assertDurable(this.#state, this.#read(body)),
+        write: (body) => assertDurable(this.#state, this.#write(body)),
       }),
     );
   }
@@ -97,10 +89,7 @@ export class GuardedResource implements RunningNode {
     return token < mark;
   }
 
-  /**
-   * With a token: returns the value, for a holder that is about to write. Without: returns the value and the
-   * latest writes.
-   */
+  /** A holder reads with its token. A read without one is for the checkers, and also returns the latest writes. */
   async #read(body: JsonObject): Promise<Json> {
     const key = keyOf(body);
     const token = optionalNumberOf(body, 'token');
@@ -108,8 +97,8 @@ export class GuardedResource implements RunningNode {
     const cell = this.#cell(key);
     if (token !== undefined) {
       this.#requireFresh(token, shared ? cell.exclusiveMark : cell.mark);
-      if (token > (shared ? cell.mark : cell.exclusiveMark))
-        this.#record({ type: 'mark', key, token, shared });
+      const raisesMark = token > (shared ? cell.mark : cell.exclusiveMark);
+      if (raisesMark) this.#record({ type: 'mark', key, token, shared });
       this.#assertLatest(key, token, shared);
     }
     const found = { value: cell.value, version: versionOf(cell) };
@@ -141,11 +130,8 @@ export class GuardedResource implements RunningNode {
     if (token !== undefined) this.#assertLatest(key, token, false);
     const { effects } = this.#cell(key);
     const isListed = effects.length <= this.#maxEffects && effects.at(-1) === effect;
-    always(
-      isListed && (effects.at(-2)?.version ?? version) === version,
-      'a key lists its latest writes in order',
-      { key },
-    );
+    const isInOrder = (effects.at(-2)?.version ?? version) === version;
+    always(isListed && isInOrder, 'a key lists its latest writes in order', { key });
     this.#context.failPoint('resource-wrote');
     await this.#state.durable();
     return { version: effect.version };
@@ -178,8 +164,8 @@ export class GuardedResource implements RunningNode {
     this.#cells.set(change.key, cell);
     if (change.type === 'write') {
       cell.value = change.value;
-      if (cell.effects.push(...(change.earlier ?? []), change.effect) > this.#maxEffects)
-        cell.effects.shift();
+      cell.effects.push(...(change.earlier ?? []), change.effect);
+      if (cell.effects.length > this.#maxEffects) cell.effects.shift();
     }
     const token = (change.type === 'write' ? change.effect.token : change.token) ?? 0;
     const shared = change.type === 'mark' && change.shared;
@@ -190,7 +176,7 @@ export class GuardedResource implements RunningNode {
   #checkedImage(): Change[] {
     const records = [...this.#image()];
     const restored = new GuardedResource(this.#context);
-    for (const record of records) restored.#apply(changeOf(record));
+    for (const record of records) restored.#apply(parseChange(record));
     const isSame = [...this.#cells].every(([key, cell]) => equal({ ...cell }, { ...restored.#cell(key) }));
     always(isSame, 'a new journal restores every value, write and token');
     return records;
@@ -211,7 +197,7 @@ function versionOf({ effects }: Cell): number {
   return effects.at(-1)?.version ?? 0;
 }
 
-function changeOf(record: Json): Change {
+function parseChange(record: Json): Change {
   if (isJsonObject(record) && typeof record['key'] === 'string') {
     if (record['type'] === 'mark' && typeof record['token'] === 'number') return record as Change;
     if (record['type'] === 'write' && isJsonObject(record['effect'])) return record as Change;

@@ -1,17 +1,10 @@
 /**
- * Logs a digest of everything a replica has applied, so that replicas can be compared
- * (checkers/replication/agreement.ts). Two replicas that applied the same entries up to an index have the same digest
- * there, and so have two incarnations of one replica. Replicas that differ once have different digests ever after.
+ * Logs a running digest of the entries that a replica has applied, so that checkers/replication/agreement.ts can
+ * compare replicas. The digest is FNV-1a over the JSON of the entries. Once two digests differ, they stay different.
  *
- * A digest is logged for every entry while entries come slowly, for every 64th entry at any speed, and once
- * when a replica enters a new term or ballot. More digests allow more comparisons, but at full speed they
- * must not drown the log.
- *
- * Each digest comes with the commands since the one before, so that a report can show the two that differ. Their
- * length and their number per second are limited. Beyond that, a difference is known only to within 64 entries.
- *
- * The digest is 32-bit FNV-1a over the JSON of the entries. Each step maps different digests to different
- * digests, so replicas that differ once cannot look alike again. It does not protect against malice.
+ * More digests allow more comparisons, but must not flood the log. So a replica logs one for every entry while entries
+ * come slowly, for every 64th entry at any speed, and when it enters a new term or ballot. Each digest comes with the
+ * commands since the previous one, so that a report can show the two that differ. Under load those are left out too.
  */
 import { FNV_BASIS, fnv1a } from '../../../harness/base/fnv.ts';
 import type { Json } from '../../../harness/base/json.ts';
@@ -19,27 +12,23 @@ import type { NodeContext } from '../../../harness/node/program.ts';
 import { shortened } from '../user-values.ts';
 import type { Command, Outcome, Query, StateMachine } from './state-machine.ts';
 
-/** At full speed, one digest per this many entries. */
-const INTERVAL = 64;
-/** Above this many digests within `WINDOW_MS`, only every `INTERVAL`th entry gets one. */
-const LINES_MAX = 32;
+const DIGEST_INTERVAL = 64;
 const WINDOW_MS = 1000;
-/** The maximum number of commands logged within `WINDOW_MS`, and the maximum length of each in characters. */
-const COMMANDS_MAX = 1024;
-const TEXT_MAX = 160;
+/** Above this many digests in a window, only every `DIGEST_INTERVAL`th entry gets one. */
+const DIGESTS_PER_WINDOW = 32;
+const COMMANDS_PER_WINDOW = 1024;
+const COMMAND_LENGTH_MAX = 160;
 
-/** The last applied index, and the digest of all entries up to it. */
 type Progress = { readonly index: number; readonly digest: number };
 
-/** Wraps a state machine and logs digests of what it applies. */
 export class AuditedMachine implements StateMachine {
   readonly #machine: StateMachine;
   readonly #context: Pick<NodeContext, 'log' | 'clock'>;
   #progress: Progress = { index: 0, digest: FNV_BASIS };
-  #reported = 0;
+  #reportedIndex = 0;
   #unsaved = 0;
   /** Start of the current window on the monotonic clock, and the digests and commands logged in it. */
-  #window = { began: -Infinity, lines: 0, commands: 0 };
+  #window = { began: -Infinity, digests: 0, commands: 0 };
   /** The commands of the last slots that are not logged yet, with their times on the monotonic clock. */
   #recent: (readonly [time: number, text: string])[] = [];
 
@@ -63,7 +52,7 @@ export class AuditedMachine implements StateMachine {
     this.#progress = { index, digest: fnv1a(text, digest) };
     this.#unsaved += text.length;
     this.#recent.push([this.#context.clock.monotonic(), text]);
-    if (index % INTERVAL === 0 || this.#hasRoom()) this.report();
+    if (index % DIGEST_INTERVAL === 0 || this.#mayLogDigest()) this.report();
     return this.#machine.apply(index, command);
   }
 
@@ -71,18 +60,18 @@ export class AuditedMachine implements StateMachine {
     return this.#machine.read(query);
   }
 
-  #hasRoom(): boolean {
+  #mayLogDigest(): boolean {
     const now = this.#context.clock.monotonic();
-    if (now - this.#window.began >= WINDOW_MS) this.#window = { began: now, lines: 0, commands: 0 };
-    return this.#window.lines < LINES_MAX;
+    if (now - this.#window.began >= WINDOW_MS) this.#window = { began: now, digests: 0, commands: 0 };
+    return this.#window.digests < DIGESTS_PER_WINDOW;
   }
 
   /** Logs the current digest, unless it is in the log already. */
   report(): void {
     const { index, digest } = this.#progress;
-    if (index === this.#reported) return;
-    this.#reported = index;
-    this.#window.lines += 1;
+    if (index === this.#reportedIndex) return;
+    this.#reportedIndex = index;
+    this.#window.digests += 1;
     this.#context.log.info('applied', {
       index,
       digest: digest.toString(16).padStart(8, '0'),
@@ -90,16 +79,13 @@ export class AuditedMachine implements StateMachine {
     });
   }
 
-  /**
-   * Takes the recent commands, in the format that checkers/replication/differing-slot.ts reads. Returns none once the
-   * current window has exceeded `COMMANDS_MAX`.
-   */
+  /** Takes the recent commands, in the format that checkers/replication/differing-slot.ts reads. */
   #takeRecent(): Json {
     const recent = this.#recent.splice(0);
     this.#window.commands += recent.length;
-    if (this.#window.commands > COMMANDS_MAX) return [];
+    if (this.#window.commands > COMMANDS_PER_WINDOW) return [];
     const now = this.#context.clock.monotonic();
-    return recent.map(([time, text]) => [Math.round(now - time), shortened(text, TEXT_MAX)]);
+    return recent.map(([time, text]) => [Math.round(now - time), shortened(text, COMMAND_LENGTH_MAX)]);
   }
 
   save(): string {

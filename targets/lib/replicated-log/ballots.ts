@@ -5,10 +5,8 @@
  */
 import type { NodeId } from '../../../harness/node/program.ts';
 
-/** A ballot number; a greater one is later. */
 export type Ballot = number;
 
-/** Lower than every ballot. */
 export const NO_BALLOT: Ballot = 0;
 
 /** The ballots of a cluster. Every node must construct this with the same ids. */

@@ -20,15 +20,14 @@ import { LeaderSearch, type Attempts } from './leader-search.ts';
 import { isReadOnly } from './operations.ts';
 import { STORE_ERRORS } from './store.ts';
 
-/** How the client's requests reach the replica that can answer them. */
 export type Requests = Pick<LeaderSearch, 'request'>;
 
 /** Requests of an operator. They need no session, and the operation's value is their body. */
 const OPERATOR_REQUESTS = ['transfer', 'move', 'configuration'];
 
 /**
- * Wrong sequence numbers, given the session's last one. A workload asks for one with `misnumbered` in a value. The
- * client reports the answer as always, so checkers notice a command that is acknowledged and dropped.
+ * Wrong sequence numbers, as functions of the session's last one. A workload selects one with `misnumbered` in a value.
+ * If the store then acknowledges the command and drops it as a duplicate, the checkers find a lost write.
  */
 export const MISNUMBERINGS: Readonly<Record<string, (last: number) => number>> = {
   zero: () => 0,
@@ -43,7 +42,6 @@ export class LogClient implements Client {
   readonly #context: ClientContext;
   readonly #requests: Requests;
   #session: Json | null = null;
-  /** Sequence number of the session's last command. */
   #sequence = 0;
 
   constructor(context: ClientContext, requests: Requests) {
@@ -57,11 +55,10 @@ export class LogClient implements Client {
     const key = invocation.key ?? null;
     if (isReadOnly(f, value))
       return completionOfRead(await this.#requests.request(f, { key, value }, deadline));
-    if (OPERATOR_REQUESTS.includes(f))
-      return completionOfCommand(
-        await this.#requests.request(f, isJsonObject(value) ? value : {}, deadline),
-        value,
-      );
+    if (OPERATOR_REQUESTS.includes(f)) {
+      const attempts = await this.#requests.request(f, isJsonObject(value) ? value : {}, deadline);
+      return completionOfCommand(attempts, value);
+    }
     const refusal = await this.#openSession(deadline);
     if (refusal !== undefined) return refusal;
     const body = { key, value, session: this.#session, sequence: this.#sequenceFor(value) };
@@ -75,8 +72,8 @@ export class LogClient implements Client {
   }
 
   #sequenceFor(value: Json): number {
-    const mistake = isJsonObject(value) ? value.misnumbered : undefined;
-    return typeof mistake === 'string' ? MISNUMBERINGS[mistake](this.#sequence) : ++this.#sequence;
+    const misnumbering = isJsonObject(value) ? value.misnumbered : undefined;
+    return typeof misnumbering === 'string' ? MISNUMBERINGS[misnumbering](this.#sequence) : ++this.#sequence;
   }
 
   /** Opens a session before the first command. Returns the failed completion if that is not possible. */
@@ -107,9 +104,9 @@ function completionOfCommand(attempts: Attempts, value: Json): Completion {
   if (body.ok === true && 'term' in body) return { type: 'ok', value: body, node };
   if (body.ok === true) return { type: 'ok', value: body.value ?? value, node };
   const error = body.error ?? 'the answer says neither ok nor error';
-  // After any other error, such as an expired session, an unanswered earlier attempt may have been applied.
-  const certain = !uncertain || STORE_ERRORS.some((known) => known === error);
-  return { type: certain ? 'fail' : 'info', error, node };
+  // A store error is the outcome of all copies. After another error, an unanswered earlier copy may have been applied.
+  const hadNoEffect = !uncertain || STORE_ERRORS.some((known) => known === error);
+  return { type: hadNoEffect ? 'fail' : 'info', error, node };
 }
 
 export const logClient: ClientFactory = withLargeValues(

@@ -6,7 +6,6 @@ import type { NodeId } from '../../../harness/node/program.ts';
 
 export class Configuration {
   readonly voters: readonly NodeId[];
-  /** Size of the smallest majority. */
   readonly majority: number;
 
   constructor(voters: readonly NodeId[]) {

@@ -16,49 +16,44 @@ export const REQUEST_DELAYS = 1;
 const DECISIONS_MAX = 64;
 const INTERVAL_MS = 1000;
 
-/** Commands with the same kind of round and the same number of delays. */
 interface DecisionGroup {
   readonly round: string;
   readonly delays: number;
   commands: number;
-  /** The sum of the latencies of these commands. */
   ms: number;
 }
 
 export class DecisionLog {
   readonly #context: Pick<NodeContext, 'log' | 'clock'>;
-  readonly #untold = new Map<string, DecisionGroup>();
+  readonly #groups = new Map<string, DecisionGroup>();
   #count = 0;
-  #toldAt: number;
+  #flushedAt: number;
 
   constructor(context: Pick<NodeContext, 'log' | 'clock'>) {
     this.#context = context;
-    this.#toldAt = context.clock.monotonic();
+    this.#flushedAt = context.clock.monotonic();
   }
 
   /** Counts a command whose client waits for the answer at this node. */
   add(round: string, delays: number, ms: number): void {
     const key = `${round}/${delays}`;
-    const alike = this.#untold.get(key) ?? { round, delays, commands: 0, ms: 0 };
-    alike.commands += 1;
-    alike.ms += ms;
-    this.#untold.set(key, alike);
+    const group = this.#groups.getOrInsert(key, { round, delays, commands: 0, ms: 0 });
+    group.commands += 1;
+    group.ms += ms;
     this.#count += 1;
-    if (this.#count >= DECISIONS_MAX) this.tell();
+    if (this.#count >= DECISIONS_MAX) this.flush();
   }
 
-  /** Call this at regular intervals. */
   tick(): void {
-    if (this.#context.clock.monotonic() - this.#toldAt >= INTERVAL_MS) this.tell();
+    if (this.#context.clock.monotonic() - this.#flushedAt >= INTERVAL_MS) this.flush();
   }
 
-  /** Logs the statistics since the last summary. */
-  tell(): void {
+  flush(): void {
     if (this.#count === 0) return;
-    const decided = [...this.#untold.values()].map((alike): Json => ({ ...alike }));
+    const decided = [...this.#groups.values()].map((group): Json => ({ ...group }));
     this.#context.log.info('decisions', { decided });
-    this.#untold.clear();
+    this.#groups.clear();
     this.#count = 0;
-    this.#toldAt = this.#context.clock.monotonic();
+    this.#flushedAt = this.#context.clock.monotonic();
   }
 }

@@ -16,7 +16,6 @@ export class ElectionTimer {
     this.#range = range;
   }
 
-  /** From now on, calls `timedOut` each time a timeout passes without a reset. */
   start(timedOut: () => void): void {
     this.reset();
     this.#arm(timedOut);

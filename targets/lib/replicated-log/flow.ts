@@ -1,6 +1,6 @@
 /**
- * Flow control by bytes, for every log. Counts of entries are not enough, because one command can have megabytes: a
- * node dies of a message above 16 MiB, and its link drops whatever exceeds 16 MiB in the queue.
+ * Flow control by bytes, for every replicated log. Counts of entries are not enough, because one command can have
+ * megabytes: a message above 16 MiB crashes its sender, and a link drops whatever exceeds 16 MiB in its queue.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { NodeClock } from '../../../harness/node/program.ts';
@@ -10,7 +10,7 @@ import { bytesOf, firstPiece, inPieces, isLarge, PIECE_BYTES_MAX } from '../size
 const BATCH_BYTES_MAX = PIECE_BYTES_MAX / 4;
 /** No further batch follows while this much is unanswered. */
 export const INFLIGHT_BYTES_MAX = PIECE_BYTES_MAX;
-/** How fast a busy node is taken to send, receive and store large entries. */
+/** The assumed speed at which a busy node sends, receives and stores large entries. */
 const BYTES_PER_MS = 8000;
 
 /** The time to allow for these entries beyond the usual timeouts; none for small ones. */
@@ -24,7 +24,6 @@ export function batchOf<T extends Json>(entries: Iterable<T>): { entries: T[]; b
   return { entries: items, bytes };
 }
 
-/** All entries, in as many messages as they need. */
 export function batchesOf<T extends Json>(entries: readonly T[], countMax?: number): T[][] {
   return inPieces(entries, bytesOf, BATCH_BYTES_MAX, countMax);
 }
@@ -35,7 +34,6 @@ export function batchesOf<T extends Json>(entries: readonly T[], countMax?: numb
  */
 export class Repeats {
   readonly #clock: NodeClock;
-  /** When each kind of message may be sent again, on the monotonic clock. */
   readonly #freeAt = new Map<string, number>();
 
   constructor(clock: NodeClock) {
@@ -47,7 +45,7 @@ export class Repeats {
     const ms = transferMs(entries);
     if (ms === 0) return true;
     const now = this.#clock.monotonic();
-    for (const [earlier, freeAt] of this.#freeAt) if (freeAt <= now) this.#freeAt.delete(earlier);
+    for (const [kind, freeAt] of this.#freeAt) if (freeAt <= now) this.#freeAt.delete(kind);
     if (this.#freeAt.has(name)) return false;
     this.#freeAt.set(name, now + ms);
     return true;

@@ -40,12 +40,11 @@ export type InferMessage<Table, Type extends keyof Table = keyof Table> = {
   [T in Type]: { readonly type: T } & Fields<Table[T]>;
 }[Type];
 
-/** Builds the type guard for the messages in a table. */
 export function messageCheck<Table extends MessageTable>(table: Table) {
   const checks = new Map(Object.entries(table).map(([type, fields]) => [type, Object.entries(fields)]));
   return (value: unknown): value is InferMessage<Table> => {
     if (!isJsonObject(value) || typeof value.type !== 'string') return false;
-    const own = checks.get(value.type);
-    return own !== undefined && own.every(([name, check]) => check(value[name]));
+    const fieldChecks = checks.get(value.type);
+    return fieldChecks !== undefined && fieldChecks.every(([name, check]) => check(value[name]));
   };
 }

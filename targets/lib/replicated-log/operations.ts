@@ -7,7 +7,6 @@ import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/
 import { fits, KEY_BYTES_MAX } from '../sizes.ts';
 import { count } from '../options.ts';
 
-/** An operation that changes the store. */
 export type Update = { readonly f: UpdateName; readonly key: Json; readonly value: Json };
 
 /**
@@ -20,13 +19,11 @@ export type UpdateName = 'write' | 'delete' | 'cas' | 'append' | 'add' | 'remove
 
 export type Kind = 'value' | 'counter' | 'set';
 
-/** One step of a transaction. */
 export type MicroOperation = readonly ['r', Json, null] | readonly ['append', Json, Json];
 
 /** Each append copies its list, so a longer transaction could hold up the node for seconds. */
 const STEPS_MAX = 256;
 
-/** The arguments of each operation, quoted in refusals. */
 export const TAKES: Readonly<Record<UpdateName, string>> = {
   write: '{key, value}',
   delete: '{key}',
@@ -100,7 +97,6 @@ export function isOnce(value: Json | undefined): value is Once {
   );
 }
 
-/** True for a well-formed command from a client. */
 export function isStoreCommand(value: Json | undefined): value is StoreCommand {
   if (!isJsonObject(value)) return false;
   if (value.f === 'open-session') return true;

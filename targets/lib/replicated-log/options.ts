@@ -17,7 +17,6 @@ const chunkLength = { ...between(1, CHUNK_MAX), expected: `${count.expected} up 
 
 export const STORE_BYTES_DEFAULT = 32 * 2 ** 20;
 
-/** Options that all logs with a leader share. */
 export const LOG_OPTIONS = {
   /** Election timeouts are drawn from [low, high], in milliseconds. */
   electionTimeoutMs: option<readonly [number, number]>(range, [300, 600]),
@@ -45,7 +44,6 @@ export type LogOptions = OptionValues<typeof LOG_OPTIONS>;
 
 export const LOG_DEFAULTS = defaultValues(LOG_OPTIONS);
 
-/** What a search draws for any log. */
 export const LOG_RANGES = {
   snapshotThreshold: { least: 4, most: 64 },
   snapshotTrailing: { least: 0, most: 16 },

@@ -10,22 +10,17 @@ import { Refusal, type NodeTimers } from '../../../harness/node/program.ts';
 import { INFLIGHT_BYTES_MAX } from './flow.ts';
 import type { LogOptions } from './options.ts';
 
-/** A leader takes the commands for this many round trips: those under way, and the next ones. */
+/** A leader accepts enough commands for this many round trips: the one in progress, and the next. */
 const ROUND_TRIPS_MAX = 2;
 
 /** The state of replication to one follower (Raft) or to all (Paxos). */
 export interface Pipeline {
-  /** Unanswered batches. */
   readonly inflight: number;
-  /** The size of the unanswered batches. */
   readonly bytes: number;
-  /** Entries not yet sent. */
   readonly waiting: number;
-  /** When the last batch was sent, on the monotonic clock. */
   readonly sentAt: number;
 }
 
-/** True if a batch can be sent now. `now` is on the monotonic clock. */
 export function mayFollow(
   { inflight, bytes, waiting, sentAt }: Pipeline,
   { maxInflight, maxBatch, gatherMs }: Pick<LogOptions, 'maxInflight' | 'maxBatch' | 'gatherMs'>,
@@ -35,8 +30,21 @@ export function mayFollow(
   return inflight === 0 || waiting >= maxBatch || now - sentAt >= gatherMs;
 }
 
+/** Returns a function that runs `send` in a microtask. All calls until then share that run, and so one batch. */
+export function coalesceCalls(send: () => void): () => void {
+  let isQueued = false;
+  return () => {
+    if (isQueued) return;
+    isQueued = true;
+    queueMicrotask(() => {
+      isQueued = false;
+      send();
+    });
+  };
+}
+
 /** Returns a function that lets an incomplete batch wait for `gatherMs`. Calls during a wait have no effect. */
-export function gatherer(timers: NodeTimers, gatherMs: number, send: () => void): () => void {
+export function createBatchTimer(timers: NodeTimers, gatherMs: number, send: () => void): () => void {
   let isGathering = false;
   return () => {
     if (isGathering) return;
@@ -49,9 +57,8 @@ export function gatherer(timers: NodeTimers, gatherMs: number, send: () => void)
 }
 
 /**
- * Throws a Refusal if the `unanswered` commands of a leader leave no room for a client's. Clients repeat a request
- * whose answer is late, and each copy is a new entry. Behind a long line of entries every answer is late, so the copies
- * alone could keep the line growing for ever.
+ * Throws a Refusal if a leader has too many `unanswered` commands. Clients retry a request whose answer is late, and
+ * each retry is a new entry. Behind a long queue every answer is late, so retries alone could keep the queue growing.
  */
 export function requireRoom(
   unanswered: number,

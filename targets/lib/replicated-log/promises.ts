@@ -20,13 +20,13 @@ export function nextPiece<T extends Json>(
   slotOf: (report: T) => number,
   after: number | undefined,
 ): [reports: T[], piece: Piece] {
-  const rest = reports.filter((report) => slotOf(report) > (after ?? 0));
-  const { entries } = batchOf(rest.length > 1 && rarely('promise in small pieces') ? [rest[0]] : rest);
-  const until = entries.length < rest.length ? slotOf(entries[entries.length - 1]) : undefined;
+  const remaining = reports.filter((report) => slotOf(report) > (after ?? 0));
+  const sendsOneReport = remaining.length > 1 && rarely('promise in small pieces');
+  const { entries } = batchOf(sendsOneReport ? [remaining[0]] : remaining);
+  const until = entries.length < remaining.length ? slotOf(entries[entries.length - 1]) : undefined;
   return [entries, defined({ after, until })];
 }
 
-/** The unfinished promises for one ballot. */
 export class PartialPromises<T> {
   readonly #parts = new Map<NodeId, { readonly until: number; readonly reports: readonly T[] }>();
 

@@ -7,7 +7,6 @@
 import type { Waiting } from './requests.ts';
 import type { Query, StateMachine } from './state-machine.ts';
 
-/** A read that waits until `round` is confirmed and `index` is applied. */
 interface WaitingRead extends Waiting {
   readonly query: Query;
   readonly index: number;
@@ -33,7 +32,6 @@ export class ReadQueue {
     for (const { query, resolve } of ready) resolve(machine.read(query));
   }
 
-  /** True if a read waits for a round after this one. */
   needsRoundAfter(round: number): boolean {
     return this.#reads.some((read) => read.round > round);
   }

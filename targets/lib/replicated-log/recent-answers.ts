@@ -1,6 +1,6 @@
 /**
- * The answers that a replica keeps for retries, limited by number and by bytes: the answer of one transaction can have
- * megabytes. The oldest go first. What is kept depends only on the calls, so all replicas of a log keep the same.
+ * The answers that a replica keeps for retries. They are limited by number and by bytes, because one answer can have
+ * megabytes. The oldest are evicted first. Eviction is deterministic, so all replicas of a log keep the same answers.
  */
 import { bytesOf, isLarge, PIECE_BYTES_MAX } from '../sizes.ts';
 import type { Outcome } from './state-machine.ts';

@@ -2,9 +2,8 @@
  * The requests that clients can send to a replicated store, as handlers of the client port. They are the same
  * for every log.
  *
- * The history depends on the difference between two kinds of errors. A `Refusal` means that the command has
- * no effect, now or later. An `Error` means that the outcome is unknown: the command is in the log and may
- * still take effect.
+ * The history depends on the difference between two kinds of errors. A `Refusal` means that the command has no effect,
+ * now or later. An `Error` means that the outcome is unknown: the command is in the log and may still take effect.
  */
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { Refusal, type RequestHandler } from '../../../harness/node/program.ts';
@@ -20,15 +19,12 @@ import {
 } from './operations.ts';
 import type { Command, Outcome, Query } from './state-machine.ts';
 
-/** A replica, as its clients see it. */
 export interface LogService {
-  /** Puts a command in the log. Resolves when it is applied. */
   propose(command: Command): Promise<Outcome>;
   /** Answers from a state that holds every command completed before the call. */
   read(query: Query): Promise<Outcome>;
 }
 
-/** A client that waits for an answer. */
 export interface Waiting {
   readonly resolve: (outcome: Outcome) => void;
   readonly reject: (error: Error) => void;

@@ -3,9 +3,8 @@
  * dissertation, section 6.3; the idea comes from the Viewstamped Replication papers). A duplicate gets the
  * answer of the first copy. Another command with the same number gets an error, because it is not applied.
  *
- * Every replica expires sessions by the same rule: when there are too many, or their answers are too large, the
- * session whose last command is oldest in the log goes. The client of an expired session gets an error. Its session is
- * never taken for a new one.
+ * When there are too many sessions, or their answers are too large, every replica expires the session whose last
+ * command is oldest in the log. The client of an expired session gets an error, and must open a new one.
  */
 import { fnv1a } from '../../../harness/base/fnv.ts';
 import { canonical, type Json } from '../../../harness/base/json.ts';
@@ -77,10 +76,8 @@ export class SessionMachine implements StateMachine {
     const fingerprint = fingerprintOf(command);
     const before = answeredBefore(this.#sessions.get(once.session), once.sequence, fingerprint);
     if (before !== undefined) return before;
-    always(
-      once.sequence > (this.#sessions.get(once.session)?.sequence ?? Infinity),
-      'a command is applied only in a live session, and under a new number',
-    );
+    const isNewNumber = once.sequence > (this.#sessions.get(once.session)?.sequence ?? Infinity);
+    always(isNewNumber, 'a command is applied only in a live session, and under a new number');
     const outcome = this.#store.update(command);
     this.#sessions.set(once.session, { sequence: once.sequence, outcome, fingerprint });
     return outcome;

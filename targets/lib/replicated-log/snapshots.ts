@@ -1,11 +1,9 @@
 /**
- * When a log takes a snapshot. For the Paxos logs also: how to read one from disk, and how a replica gets one, chunk
- * by chunk, if it lacks slots that the others have compacted ("Paxos Made Live", section 5.5; "Paxos Made
- * Moderately Complex", section 4.2).
+ * Decides when a log takes a snapshot, and transfers snapshots in chunks between Paxos replicas ("Paxos Made Live",
+ * section 5.5; "Paxos Made Moderately Complex", section 4.2).
  *
- * The replica that lacks slots asks for them, and each request says how much it already has. So no replica
- * tracks the state of others, and a lost request or chunk is simply requested again. (In Raft the leader
- * pushes: targets/raft.)
+ * The replica that lacks compacted slots pulls the chunks, and each request says how much it already has. So no replica
+ * tracks the state of others, and a lost chunk is simply requested again.
  */
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
@@ -17,15 +15,11 @@ import { CorruptFileError } from '../storage/record.ts';
 /** The state machine's state after the command in slot `index`. */
 export type Snapshot = { readonly index: number; readonly state: string };
 
-/**
- * The part of a snapshot that a replica already has: index of the snapshot and length of the text. Both are 0
- * at first.
- */
+/** The part of a snapshot that a replica already has: the snapshot's index and the length of the text, or 0 and 0. */
 export type SnapshotPart = { readonly snapshotIndex: number; readonly offset: number };
 
 export const PART_FIELDS = { snapshotIndex: natural, offset: natural };
 
-/** Part of a snapshot, sent to a replica that asked for compacted slots. */
 export type SnapshotChunk = { readonly type: 'snapshot-chunk' } & Fields<typeof CHUNK_FIELDS>;
 
 export const CHUNK_FIELDS = { index: natural, offset: natural, text: string, last: flag };
@@ -51,11 +45,14 @@ export function compactionDue(
   newest: Snapshot | null,
   { snapshotThreshold, snapshotTrailing }: Pick<LogOptions, 'snapshotThreshold' | 'snapshotTrailing'>,
 ): number | undefined {
-  const areMany = applied - (newest?.index ?? 0) >= snapshotThreshold;
-  if (!areMany && unsaved < Math.max(LOG_BYTES, newest?.state.length ?? 0)) return undefined;
+  const hasManyEntries = applied - (newest?.index ?? 0) >= snapshotThreshold;
+  const hasManyBytes = unsaved >= Math.max(LOG_BYTES, newest?.state.length ?? 0);
+  if (!hasManyEntries && !hasManyBytes) return undefined;
+  const lowestBase = Math.max(0, applied - snapshotTrailing);
   let base = applied;
-  for (let bytes = 0; base > Math.max(0, applied - snapshotTrailing) && bytes < PIECE_BYTES_MAX; base--)
-    bytes += bytesOf(entryAt(base) ?? null);
+  let trailingBytes = 0;
+  while (base > lowestBase && trailingBytes < PIECE_BYTES_MAX)
+    trailingBytes += bytesOf(entryAt(base--) ?? null);
   return base;
 }
 
@@ -94,18 +91,14 @@ export function nextChunk(
   };
 }
 
-/** A partly received snapshot. All its chunks come from one peer. */
 export class IncomingSnapshot {
-  #of: NodeId | null = null;
+  #sender: NodeId | null = null;
   #index = 0;
   #text = '';
 
-  /**
-   * The part received from this peer. Chunks from another peer cannot be combined with it: the texts of equal
-   * states can differ in length.
-   */
+  /** The part received from this peer. Chunks of two peers cannot be combined, because their texts can differ. */
   partOf(peer: NodeId): SnapshotPart {
-    if (this.#of !== peer) this.#begin(peer, 0);
+    if (this.#sender !== peer) this.#restart(peer, 0);
     return { snapshotIndex: this.#index, offset: this.#text.length };
   }
 
@@ -114,17 +107,17 @@ export class IncomingSnapshot {
    * or comes too early.
    */
   add(from: NodeId, { index, offset, text, last }: SnapshotChunk): Snapshot | 'unfinished' | 'misplaced' {
-    if (this.#of !== from || this.#index !== index) this.#begin(from, index);
+    if (this.#sender !== from || this.#index !== index) this.#restart(from, index);
     if (offset !== this.#text.length) return 'misplaced';
     this.#text += text;
     if (!last) return 'unfinished';
-    const whole = { index, state: this.#text };
-    this.#begin(null, 0);
-    return whole;
+    const snapshot = { index, state: this.#text };
+    this.#restart(null, 0);
+    return snapshot;
   }
 
-  #begin(of: NodeId | null, index: number): void {
-    this.#of = of;
+  #restart(sender: NodeId | null, index: number): void {
+    this.#sender = sender;
     this.#index = index;
     this.#text = '';
   }

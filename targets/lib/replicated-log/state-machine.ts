@@ -1,8 +1,7 @@
 /**
- * The interface between a replicated log and the service on top of it. A state machine is deterministic: its
- * state depends only on the applied commands and their order. So all replicas that have applied the same
- * prefix of the log have the same state (Schneider, "Implementing Fault-Tolerant Services Using the State
- * Machine Approach", 1990).
+ * The interface between a replicated log and the service on top of it. A state machine is deterministic: its state
+ * depends only on the applied commands and their order. So all replicas that have applied the same prefix of the log
+ * have the same state (Schneider, "Implementing Fault-Tolerant Services Using the State Machine Approach", 1990).
  *
  * The log does not know what its commands mean. A command is any object with a name, and the handlers of
  * client requests validate it. So the same Raft carries a key-value store and the tree of `coordination`. The
@@ -18,7 +17,6 @@ export type Outcome =
   | { readonly ok: true; readonly value: Json }
   | { readonly ok: false; readonly error: string };
 
-/** A request that changes nothing. */
 export type Query = { readonly f: string; readonly [field: string]: Json };
 
 export interface StateMachine {
@@ -27,11 +25,9 @@ export interface StateMachine {
   read(query: Query): Outcome;
   /** The whole state as text, for a snapshot. Equal states give equal texts. */
   save(): string;
-  /** Replaces the state by one that `save` returned. */
   restore(text: string): void;
 }
 
-/** The outcome of an entry without a command. */
 export const NOTHING: Outcome = { ok: true, value: null };
 
 /** Checks the shape only. The state machine's own checks run when the command arrives from a client. */

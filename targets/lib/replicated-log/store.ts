@@ -17,7 +17,7 @@ export const STORE_ERRORS = ['cas-mismatch', 'not-a-list', 'too-large', 'store-f
 
 const failed = (error: (typeof STORE_ERRORS)[number]): Outcome => ({ ok: false, error });
 
-/** A value and its size as JSON. Values are replaced, never changed in place: a reader may still hold the old one. */
+/** A value and its size as JSON. A value is never changed in place, because a reader may still hold it. */
 interface Cell {
   readonly value: Json;
   readonly bytes: number;
@@ -25,7 +25,6 @@ interface Cell {
 
 const cellOf = (value: Json): Cell => ({ value, bytes: textBytes(value) });
 
-/** The initial content of each kind of key. */
 const EMPTY = { value: cellOf(null), counter: cellOf(0), set: cellOf([]) };
 
 /** The list with one more element; undefined if the cell holds something else. */
@@ -39,7 +38,6 @@ export class Store {
   readonly #bytesMax: number;
   /** By canonical key. */
   readonly #cells = new Map<string, Cell>();
-  /** The size of all keys and values. */
   #bytes = 0;
 
   constructor(bytesMax = STORE_BYTES_DEFAULT) {
@@ -49,21 +47,21 @@ export class Store {
   /** The answer to a client's query: its result, or an error if that would not fit into a message. */
   answer(query: StoreQuery): Outcome {
     const steps = query.f === 'txn' ? (query.value as readonly MicroOperation[]) : [];
-    const bytes = steps.reduce((sum, [, key]) => sum + this.#held(key).bytes, 0);
+    const bytes = steps.reduce((sum, [, key]) => sum + this.#cell(key).bytes, 0);
     return bytes > PIECE_BYTES_MAX ? failed('too-large') : { ok: true, value: this.query(query) };
   }
 
   query({ f, key, value }: StoreQuery): Json {
     switch (f) {
       case 'read':
-        return this.#held(key).value;
+        return this.#cell(key).value;
       case 'contains':
         return this.#elements(key).some((element) => equal(element, value));
       case 'txn':
-        return (value as readonly MicroOperation[]).map(([step, from]) => [
-          step,
-          from,
-          this.#held(from).value,
+        return (value as readonly MicroOperation[]).map(([, readKey]) => [
+          'r',
+          readKey,
+          this.#cell(readKey).value,
         ]);
     }
   }
@@ -78,13 +76,13 @@ export class Store {
         return NOTHING;
       case 'cas': {
         const [expected, next] = value as Json[];
-        return equal(this.#held(key).value, expected) ? this.#set(key, cellOf(next)) : failed('cas-mismatch');
+        return equal(this.#cell(key).value, expected) ? this.#set(key, cellOf(next)) : failed('cas-mismatch');
       }
       case 'append':
-        return this.#set(key, appended(this.#held(key), value));
+        return this.#set(key, appended(this.#cell(key), value));
       case 'add': {
         if (kindOf(key) === 'set') return this.#set(key, appended(this.#without(key, value), value));
-        const sum = Number(this.#held(key).value) + Number(value);
+        const sum = Number(this.#cell(key).value) + Number(value);
         return Number.isSafeInteger(sum) ? this.#set(key, cellOf(sum)) : failed('too-large');
       }
       case 'remove':
@@ -94,17 +92,17 @@ export class Store {
     }
   }
 
-  #held(key: Json): Cell {
+  #cell(key: Json): Cell {
     return this.#cells.get(canonical(key)) ?? EMPTY[kindOf(key)];
   }
 
   #elements(key: Json): readonly Json[] {
-    return this.#held(key).value as readonly Json[];
+    return this.#cell(key).value as readonly Json[];
   }
 
   #without(key: Json, value: Json): Cell {
     const rest = this.#elements(key).filter((element) => !equal(element, value));
-    return rest.length === this.#elements(key).length ? this.#held(key) : cellOf(rest);
+    return rest.length === this.#elements(key).length ? this.#cell(key) : cellOf(rest);
   }
 
   #set(key: Json, cell: Cell | undefined): Outcome {
@@ -116,22 +114,21 @@ export class Store {
   /** Runs a transaction atomically. Its answer repeats each list that it reads, and must fit into one message. */
   #transact(steps: readonly MicroOperation[]): Outcome {
     const changes = new Map<string, Cell>();
-    const done: Json[] = [];
+    const results: Json[] = [];
     let readBytes = 0;
     for (const [step, key, element] of steps) {
       const name = canonical(key);
-      const held = changes.get(name) ?? this.#held(key);
-      done.push([step, key, step === 'r' ? held.value : element]);
-      if (step === 'r') readBytes += held.bytes;
-      else {
-        const longer = appended(held, element);
-        if (longer === undefined) return failed('not-a-list');
-        changes.set(name, longer);
-      }
+      const current = changes.get(name) ?? this.#cell(key);
+      results.push([step, key, step === 'r' ? current.value : element]);
+      if (step === 'r') readBytes += current.bytes;
+      if (step === 'r') continue;
+      const longer = appended(current, element);
+      if (longer === undefined) return failed('not-a-list');
+      changes.set(name, longer);
     }
     return readBytes > PIECE_BYTES_MAX
       ? failed('too-large')
-      : this.#commit(changes, { ok: true, value: done });
+      : this.#commit(changes, { ok: true, value: results });
   }
 
   /** Makes all changes and returns `outcome`, or makes none and returns the error. */

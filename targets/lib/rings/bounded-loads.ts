@@ -18,7 +18,7 @@ export class BoundedLoads {
   readonly #epsilon: number;
   readonly #loads = new Map<string, number>();
   #ring: HashRing;
-  /** The load of all nodes on the ring. */
+  /** The load and the number of virtual nodes of the whole ring. */
   #total = 0;
   #virtualNodes = 0;
 
@@ -59,10 +59,9 @@ export class BoundedLoads {
 
   /** Whether the node can take one more unit of load. Some node always can, because the nodes' shares add up to 1. */
   protected hasRoom(node: string): boolean {
-    const own = this.#ring.virtualNodes.get(node) ?? 0;
-    return (
-      this.loadOf(node) < Math.ceil(((1 + this.#epsilon) * (this.#total + 1) * own) / this.#virtualNodes)
-    );
+    const points = this.#ring.virtualNodes.get(node) ?? 0;
+    const capacity = Math.ceil(((1 + this.#epsilon) * (this.#total + 1) * points) / this.#virtualNodes);
+    return this.loadOf(node) < capacity;
   }
 
   #add(node: string, load: number): void {

@@ -6,15 +6,17 @@
 import { hash32, type Hash } from './ring.ts';
 
 /** The multiplier of the paper's random number generator, 2862933555777941757, as two 32-bit halves. */
-const [HIGH, LOW] = [0x27bb2ee6, 0x87b0b0fd];
+const MULTIPLIER_HIGH = 0x27bb2ee6;
+const MULTIPLIER_LOW = 0x87b0b0fd;
 
-/** The higher half of the product of two 32-bit numbers. */
 function multiplyHigh(a: number, b: number): number {
-  const [aHigh, aLow, bHigh, bLow] = [a >>> 16, a & 0xffff, b >>> 16, b & 0xffff];
+  const aHigh = a >>> 16;
+  const aLow = a & 0xffff;
+  const bHigh = b >>> 16;
+  const bLow = b & 0xffff;
   const middle = aHigh * bLow + ((aLow * bLow) >>> 16);
-  return (
-    aHigh * bHigh + Math.floor(middle / 0x10000) + Math.floor(((middle % 0x10000) + aLow * bHigh) / 0x10000)
-  );
+  const carry = Math.floor(((middle % 0x10000) + aLow * bHigh) / 0x10000);
+  return aHigh * bHigh + Math.floor(middle / 0x10000) + carry;
 }
 
 /**
@@ -26,13 +28,18 @@ function multiplyHigh(a: number, b: number): number {
 export function jumpHash(key: string, buckets: number, hash: Hash = hash32): number {
   if (!(buckets >= 1))
     throw new RangeError(`jumpHash: the number of buckets must be a positive integer, got ${buckets}`);
-  // The random numbers have 64 bits. Two halves are much faster than a bigint.
-  let [high, low] = [0, hash(key)];
+  // The generator's state has 64 bits. Two halves are much faster than a bigint.
+  let high = 0;
+  let low = hash(key);
   let bucket = 0;
   for (let next = 0; next < buckets;) {
     bucket = next;
-    high = (multiplyHigh(low, LOW) + Math.imul(low, HIGH) + Math.imul(high, LOW)) >>> 0;
-    low = (Math.imul(low, LOW) + 1) >>> 0;
+    high =
+      (multiplyHigh(low, MULTIPLIER_LOW) +
+        Math.imul(low, MULTIPLIER_HIGH) +
+        Math.imul(high, MULTIPLIER_LOW)) >>>
+      0;
+    low = (Math.imul(low, MULTIPLIER_LOW) + 1) >>> 0;
     // Adding 1 made the lower half overflow.
     if (low === 0) high = (high + 1) >>> 0;
     next = Math.floor((bucket + 1) * (2 ** 31 / ((high >>> 1) + 1)));

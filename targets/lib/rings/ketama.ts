@@ -46,9 +46,9 @@ export function ketamaRing(
       pointsOf(name, count) {
         const suffix = `:${defaultPort}`;
         const isDefault = defaultPort !== undefined && name.endsWith(suffix);
-        const placed = isDefault ? name.slice(0, -suffix.length) : name;
+        const hashedName = isDefault ? name.slice(0, -suffix.length) : name;
         return Array.from({ length: count / POINTS_PER_DIGEST }, (_, index) =>
-          numbersOf(`${placed}-${index}`, POINTS_PER_DIGEST),
+          numbersOf(`${hashedName}-${index}`, POINTS_PER_DIGEST),
         ).flat();
       },
     },

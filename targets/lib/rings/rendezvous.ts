@@ -24,12 +24,16 @@ export class Rendezvous {
   /** The node to which the key belongs. Throws a RangeError if there are no nodes. */
   ownerOf(key: string): string {
     const hash = this.#hash(key);
-    let [owner, highest] = ['', -Infinity];
+    let owner: string | undefined;
+    let highest = -Infinity;
     for (const { name, weight, seed } of this.#nodes) {
       const score = scoreOf(hash, seed, weight);
-      if (score > highest) [owner, highest] = [name, score];
+      if (score > highest) {
+        owner = name;
+        highest = score;
+      }
     }
-    if (highest === -Infinity)
+    if (owner === undefined)
       throw new RangeError('cannot find the owner of a key: the Rendezvous hash has no nodes');
     return owner;
   }

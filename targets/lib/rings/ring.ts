@@ -53,13 +53,12 @@ export function mix32(number: number): number {
   return (mixed ^ (mixed >>> 16)) >>> 0;
 }
 
-/** The hashes of `name#0`, `name#1` and so on. */
 function hashedPoints(name: string, count: number, hash: Hash): number[] {
   const points: number[] = [];
-  // The default hash can continue from the name's hash. That spares a new text for each point.
-  const named = fnv1a(`${name}#`);
+  // The default hash can continue from the name's hash, which avoids building a string for each point.
+  const nameHash = fnv1a(`${name}#`);
   for (let index = 0; index < count; index++)
-    points.push(hash === hash32 ? mix32(fnv1a(String(index), named)) : hash(`${name}#${index}`));
+    points.push(hash === hash32 ? mix32(fnv1a(String(index), nameHash)) : hash(`${name}#${index}`));
   return points;
 }
 
@@ -82,7 +81,7 @@ export class HashRing {
   readonly #points: Uint32Array;
   readonly #owners: Uint32Array;
   /** Number of nodes that have a point. A node with a tiny weight may have none. */
-  readonly #distinct: number;
+  readonly #nodesWithPoints: number;
 
   /** Throws a RangeError if a weight is negative or not a number. */
   constructor(nodes: readonly (string | RingNode)[], options: RingOptions = {}) {
@@ -102,11 +101,11 @@ export class HashRing {
     // Packs a point and its owner into one number, because typed arrays sort much faster than objects.
     const { length } = this.nodes;
     const pairs: number[] = [];
-    let distinct = 0;
+    let nodesWithPoints = 0;
     this.nodes.forEach((name, owner) => {
-      const own = pointsOf(name, this.virtualNodes.get(name) ?? 0);
-      for (const point of own) pairs.push(point * length + owner);
-      if (own.length > 0) distinct++;
+      const points = pointsOf(name, this.virtualNodes.get(name) ?? 0);
+      for (const point of points) pairs.push(point * length + owner);
+      if (points.length > 0) nodesWithPoints++;
     });
     const sorted = new Float64Array(pairs).sort();
     this.#points = new Uint32Array(sorted.length);
@@ -115,7 +114,7 @@ export class HashRing {
       this.#points[at] = Math.floor(sorted[at] / length);
       this.#owners[at] = sorted[at] - this.#points[at] * length;
     }
-    this.#distinct = distinct;
+    this.#nodesWithPoints = nodesWithPoints;
   }
 
   /** The node to which the key belongs. Throws a RangeError if the ring is empty. */
@@ -129,7 +128,7 @@ export class HashRing {
   /** The first `count` distinct nodes on the ring from the key's position, in order; all nodes if there are fewer. */
   ownersOf(key: string, count: number): string[] {
     const found: string[] = [];
-    const wanted = Math.min(count, this.#distinct);
+    const wanted = Math.min(count, this.#nodesWithPoints);
     if (wanted <= 0) return found;
     this.find(key, (node) => {
       if (!found.includes(node)) found.push(node);
@@ -171,10 +170,10 @@ export class HashRing {
     return index === this.#points.length ? 0 : index;
   }
 
-  /** Index of the first point at or after this one. */
   #firstFrom(point: number): number {
     // The search is written out, because every look-up runs it, and `lowerBound` is slower.
-    let [low, high] = [0, this.#points.length];
+    let low = 0;
+    let high = this.#points.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#points[middle] < point) low = middle + 1;

@@ -35,10 +35,9 @@ export function crc32(bytes: Uint8Array, before = 0): number {
 }
 
 const encoder = new TextEncoder();
-/** Takes the bytes of short texts, because a new buffer for each would cost more than its checksum. */
+/** A reused buffer for short texts, because allocating one would cost more than the checksum. */
 const scratch = new Uint8Array(1024);
 
-/** The checksum of the value's canonical text in UTF-8. */
 export function crc32OfValue(value: Json): number {
   const text = canonical(value);
   const { read, written } = encoder.encodeInto(text, scratch);

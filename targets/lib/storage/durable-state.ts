@@ -11,33 +11,32 @@ import type { NodeDisk } from '../../../harness/node/program.ts';
 import { Journal, readJournal, type JournalFiles } from './journal.ts';
 
 /** The journal is rewritten once it has grown by its size at the last rewrite plus this many records. */
-const RECORDS_MORE = 1000;
+const EXTRA_RECORDS = 1000;
 /** Large records fill the disk sooner. This is also the default of the option `journalBytes`. */
 export const JOURNAL_BYTES = 8 * 2 ** 20;
-/** An early rewrite waits until the journal has grown by this share, so that a large state does not slow a search. */
+/** `rarely` forces a rewrite only after the journal has grown by this share, so that a large state stays fast. */
 const EARLY_SHARE = 1 / 8;
 
 export class DurableState {
   readonly #disk: NodeDisk;
   readonly #files: JournalFiles;
   readonly #journal: Journal;
-  readonly #bytesMore: number;
-  /** The number of records after the last rewrite, and the number added since. */
-  #shortest = 0;
-  #added = 0;
+  readonly #extraBytes: number;
+  #recordsAtRewrite = 0;
+  #recordsSinceRewrite = 0;
 
   /**
    * @param image the records that rebuild the current state
    * @param bytesMore the journal is also rewritten once it has doubled, and grown by this many bytes
    */
-  constructor(disk: NodeDisk, file: string, image: () => Iterable<Json>, bytesMore = JOURNAL_BYTES) {
+  constructor(disk: NodeDisk, file: string, image: () => Iterable<Json>, extraBytes = JOURNAL_BYTES) {
     this.#disk = disk;
-    this.#bytesMore = bytesMore;
+    this.#extraBytes = extraBytes;
     this.#files = { log: file, snapshot: `${file}.snapshot` };
     this.#journal = new Journal(disk, this.#files, () => {
       const records = [...image()];
-      this.#shortest = records.length;
-      this.#added = 0;
+      this.#recordsAtRewrite = records.length;
+      this.#recordsSinceRewrite = 0;
       return records;
     });
   }
@@ -54,10 +53,11 @@ export class DurableState {
 
   record(record: Json): void {
     this.#journal.record(record);
-    if (++this.#added === this.#shortest + RECORDS_MORE || this.#journal.hasGrownBy(this.#bytesMore))
-      this.#journal.shorten();
-    else if (this.#journal.hasGrownBy(1, EARLY_SHARE) && rarely('rewrite a journal early'))
-      this.#journal.shorten();
+    this.#recordsSinceRewrite++;
+    const hasManyRecords = this.#recordsSinceRewrite === this.#recordsAtRewrite + EXTRA_RECORDS;
+    const isDue = hasManyRecords || this.#journal.hasGrownBy(this.#extraBytes);
+    const mayBeEarly = !isDue && this.#journal.hasGrownBy(1, EARLY_SHARE);
+    if (isDue || (mayBeEarly && rarely('rewrite a journal early'))) this.#journal.shorten();
   }
 
   /** The records that a crash could still lose. An `always` can state that an answer depends on none of them. */
@@ -70,7 +70,6 @@ export class DurableState {
     return this.#journal.synced + this.unsynced.length;
   }
 
-  /** Whether this many records are on disk. */
   hasSynced(records: number): boolean {
     return this.#journal.synced >= records;
   }
@@ -81,7 +80,8 @@ export class DurableState {
   }
 }
 
-// As methods, the following would be in every program with durable state, and searches would list them as unreached.
+// These are functions and not methods, so that the bundler drops them from programs that do not use them. Otherwise a
+// search would report their assertions as never reached.
 
 /** Returns a function that tells whether the records made before this call are on disk. */
 export function markOf(state: DurableState): () => boolean {
@@ -93,10 +93,10 @@ export function assertSynced(state: DurableState, records: number): void {
   always(state.hasSynced(records), 'an answer leaves only after what it says is on disk');
 }
 
-/** Passes the answer on, and asserts that it has waited for everything recorded before this call. */
-export async function checked<Answer>(state: DurableState, answer: Promise<Answer>): Promise<Answer> {
+/** Resolves with the answer, and asserts that all records made before this call are on disk by then. */
+export async function assertDurable<Answer>(state: DurableState, pending: Promise<Answer>): Promise<Answer> {
   const { recorded } = state;
-  const given = await answer;
+  const answer = await pending;
   assertSynced(state, recorded);
-  return given;
+  return answer;
 }

@@ -18,10 +18,8 @@ export interface JournalFiles {
   readonly snapshot: string;
 }
 
-/** What the disk held when the node started. */
 export interface JournalContents {
   readonly records: readonly Json[];
-  /** The content of the snapshot file, if there is one. */
   readonly saved: Uint8Array | undefined;
   /** Length of a torn write at the end of the journal, which recovery drops. */
   readonly tornBytes: number;
@@ -29,7 +27,8 @@ export interface JournalContents {
 
 /** Reads both files. Throws a CorruptFileError for damage that a crash cannot cause. */
 export async function readJournal(disk: NodeDisk, files: JournalFiles): Promise<JournalContents> {
-  const [log, saved] = [await disk.read(files.log), await disk.read(files.snapshot)];
+  const log = await disk.read(files.log);
+  const saved = await disk.read(files.snapshot);
   const { records, tornBytes } = decodeRecords(files.log, log ?? new Uint8Array());
   if (saved !== undefined && log === undefined) {
     throw new CorruptFileError(files.log, 'it is missing, though there is a snapshot');
@@ -42,15 +41,12 @@ export class Journal {
   protected readonly files: JournalFiles;
   /** Returns the records of a new journal that holds the replica's current state. */
   readonly #image: () => Iterable<Json>;
-  /** Records not yet passed to the disk. */
   readonly #unwritten = new RecordWriter();
   /** The records that a crash could still lose, and the number of those before them. */
   readonly #unsynced: Json[] = [];
   #synced = 0;
-  /** Whether the journal should be replaced by a shorter one. */
-  #isLong = false;
-  /** Callbacks that wait until all records so far are durable. */
-  #waiting: { readonly run: () => void; readonly records: number }[] = [];
+  #needsRewrite = false;
+  #waiters: { readonly run: () => void; readonly records: number }[] = [];
   #writing = false;
   /** The size of the journal when it was last replaced, and of the records that were appended since. */
   #bytes = { image: 0, appended: 0 };
@@ -79,9 +75,8 @@ export class Journal {
     void this.#write();
   }
 
-  /** Replaces the journal by one with the replica's current state. */
   shorten(): void {
-    this.#isLong = true;
+    this.#needsRewrite = true;
     void this.#write();
   }
 
@@ -90,7 +85,6 @@ export class Journal {
     return this.#bytes.appended >= Math.max(bytes, share * this.#bytes.image);
   }
 
-  /** The records that a crash could still lose. */
   get unsynced(): readonly Json[] {
     return this.#unsynced;
   }
@@ -103,7 +97,7 @@ export class Journal {
   /** Calls `run` once all records so far are durable: immediately if they are already. */
   whenDurable(run: () => void): void {
     const records = this.#synced + this.#unsynced.length;
-    if (this.#writing) this.#waiting.push({ run, records });
+    if (this.#writing) this.#waiters.push({ run, records });
     else this.#release(run, records);
   }
 
@@ -118,21 +112,22 @@ export class Journal {
     // Lets the caller finish first, so that all its records share one fsync.
     await Promise.resolve();
     while (this.#hasWork()) {
+      // A subclass may have to write another file first, and may queue more such writes meanwhile.
       for (let write = this.writeAhead(); write !== undefined; write = this.writeAhead()) await write;
-      const compacted = this.#isLong;
-      this.#isLong = false;
-      const durable = this.#waiting;
-      this.#waiting = [];
+      const compacted = this.#needsRewrite;
+      this.#needsRewrite = false;
+      const waiters = this.#waiters;
+      this.#waiters = [];
       if (compacted) await this.rewrite();
       else if (this.#unwritten.bytes.length > 0) await this.#append();
-      for (const { run, records } of durable) this.#release(run, records);
+      for (const { run, records } of waiters) this.#release(run, records);
     }
     this.#writing = false;
   }
 
   #hasWork(): boolean {
     const { length } = this.#unwritten.bytes;
-    return this.#isLong || length > 0 || this.#waiting.length > 0;
+    return this.#needsRewrite || length > 0 || this.#waiters.length > 0;
   }
 
   /** Starts the next write that must end before the journal's own. Undefined if there is none. */

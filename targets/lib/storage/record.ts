@@ -16,10 +16,9 @@ const SECTOR_BYTES = 512;
 /** Maximum length in UTF-8 of one UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
 /** Usually enough for the records that gather during one fsync. */
-const SPACE_BYTES = 4096;
-
-/** A buffer that a burst has made larger than this is not kept. */
-const SPACE_BYTES_KEPT = 2 ** 20;
+const INITIAL_BUFFER_BYTES = 4096;
+/** A buffer that has grown beyond this size is dropped after use. */
+const KEPT_BUFFER_BYTES_MAX = 2 ** 20;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -40,18 +39,14 @@ export function unknownRecord(file: string, record: Json): CorruptFileError {
   return new CorruptFileError(file, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
 }
 
-/**
- * Encodes values one after another into one reused buffer, because allocating a buffer costs more than
- * filling it.
- */
+/** Encodes values one after another into one reused buffer, because allocating a buffer costs more than filling it. */
 export class RecordWriter {
-  #space = new Uint8Array(SPACE_BYTES);
-  #view = new DataView(this.#space.buffer);
+  #buffer = new Uint8Array(INITIAL_BUFFER_BYTES);
+  #view = new DataView(this.#buffer.buffer);
   #length = 0;
 
-  /** All records since the last `clear`. The next change overwrites this memory. */
   get bytes(): Uint8Array {
-    return this.#space.subarray(0, this.#length);
+    return this.#buffer.subarray(0, this.#length);
   }
 
   add(value: Json): this {
@@ -59,27 +54,27 @@ export class RecordWriter {
     const header = this.#length;
     const start = header + HEADER_BYTES;
     this.#reserve(start + UTF8_BYTES_MAX * text.length);
-    const { written } = encoder.encodeInto(text, this.#space.subarray(start));
+    const { written } = encoder.encodeInto(text, this.#buffer.subarray(start));
     this.#length = start + written;
     this.#view.setUint32(header, written, true);
-    this.#view.setUint32(header + 4, crc32(this.#space.subarray(start, this.#length)), true);
-    this.#view.setUint32(header + 8, crc32(this.#space.subarray(header, header + 8)), true);
+    this.#view.setUint32(header + 4, crc32(this.#buffer.subarray(start, this.#length)), true);
+    this.#view.setUint32(header + 8, crc32(this.#buffer.subarray(header, header + 8)), true);
     return this;
   }
 
   clear(): void {
     this.#length = 0;
-    if (this.#space.length > SPACE_BYTES_KEPT) this.#moveTo(new Uint8Array(SPACE_BYTES));
+    if (this.#buffer.length > KEPT_BUFFER_BYTES_MAX) this.#moveTo(new Uint8Array(INITIAL_BUFFER_BYTES));
   }
 
   #reserve(length: number): void {
-    if (length > this.#space.length) this.#moveTo(new Uint8Array(Math.max(length, 2 * this.#space.length)));
+    if (length > this.#buffer.length) this.#moveTo(new Uint8Array(Math.max(length, 2 * this.#buffer.length)));
   }
 
-  #moveTo(space: Uint8Array<ArrayBuffer>): void {
-    space.set(this.bytes);
-    this.#space = space;
-    this.#view = new DataView(space.buffer);
+  #moveTo(buffer: Uint8Array<ArrayBuffer>): void {
+    buffer.set(this.bytes);
+    this.#buffer = buffer;
+    this.#view = new DataView(buffer.buffer);
   }
 }
 
@@ -89,7 +84,6 @@ export function encodeRecord(value: Json): Uint8Array {
 
 export interface DecodedRecords {
   readonly records: readonly Json[];
-  /** Length of an incomplete record at the end: a write that the last crash tore. */
   readonly tornBytes: number;
 }
 

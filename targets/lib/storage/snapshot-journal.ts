@@ -14,7 +14,6 @@ export interface SnapshotContents extends Omit<JournalContents, 'saved'> {
   readonly snapshot: Json;
 }
 
-/** Reads both files. Throws a CorruptFileError for damage that a crash cannot cause. */
 export async function readWithSnapshot(disk: NodeDisk, files: JournalFiles): Promise<SnapshotContents> {
   const { saved, ...log } = await readJournal(disk, files);
   return { ...log, snapshot: saved === undefined ? null : onlyRecord(files.snapshot, saved) };
@@ -32,7 +31,6 @@ export class SnapshotJournal extends Journal {
   /** The snapshot that has not been passed to the disk yet. */
   #snapshot: Json = null;
 
-  /** Replaces the snapshot, then the journal by one with the replica's current state. */
   compact(snapshot: Json): void {
     this.#snapshot = snapshot;
     this.shorten();

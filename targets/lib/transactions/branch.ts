@@ -1,14 +1,13 @@
 /**
- * The data that the processes of a transaction exchange: the part of it at one participant (its branch), the
- * participant's vote, and the decision. Messages are checked, because a damaged one must not become a vote.
+ * The data that the coordinator and the participants exchange. Messages are checked, because a damaged one must not
+ * become a vote.
  */
-import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { defined, isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import { isSteps, type Step } from './steps.ts';
 
 export type Decision = 'commit' | 'abort';
 
-/** One attempt at a transaction, at the coordinator. */
 export interface Attempt {
   readonly number: number;
   readonly age: number;
@@ -17,11 +16,9 @@ export interface Attempt {
   readonly incarnations?: ReadonlyMap<NodeId, string>;
 }
 
-/** The part of a transaction that one participant performs. */
 export type Branch = {
   /** The number of this attempt. Numbers only grow, and none is used twice. */
   readonly transaction: number;
-  /** The number of the first attempt, which decides who waits for whom (locks.ts). */
   readonly age: number;
   /** All transactions with lower numbers have ended everywhere. */
   readonly settled: number;
@@ -46,14 +43,8 @@ export function branchIn({ branch = null }: JsonObject): Branch | undefined {
   const { transaction, age, settled, participants, steps, incarnation } = branch;
   const hasNumbers = isNumber(transaction) && isNumber(age) && isNumber(settled);
   if (!hasNumbers || !isNames(participants) || !isSteps(steps)) return undefined;
-  return {
-    transaction,
-    age,
-    settled,
-    participants,
-    steps,
-    ...(typeof incarnation === 'string' && { incarnation }),
-  };
+  const lockedBy = defined({ incarnation: typeof incarnation === 'string' ? incarnation : undefined });
+  return { transaction, age, settled, participants, steps, ...lockedBy };
 }
 
 export function voteIn(answer: JsonObject | undefined): Vote | undefined {

@@ -21,13 +21,11 @@ import { isRead, type Step } from './steps.ts';
 
 export const ACCOUNTS: readonly string[] = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 
-/** Time for one node to answer, and pause before another attempt. */
-const ASK_MS = 300;
-const PAUSE_MS = 100;
+const POLL_TIMEOUT_MS = 300;
+const POLL_PAUSE_MS = 100;
 
 const account = (name: Json): Json => ['account', name];
 
-/** The transaction that performs an operation of the workloads. */
 function transactionOf({ f, value }: Invocation): readonly Step[] {
   if (f === 'transfer' && isJsonObject(value)) {
     const { from = null, to = null, amount } = value;
@@ -40,7 +38,6 @@ function transactionOf({ f, value }: Invocation): readonly Step[] {
   return value as unknown as readonly Step[];
 }
 
-/** The result of the operation, from the steps of its transaction. */
 function resultOf({ f, value }: Invocation, steps: readonly Step[]): Json {
   if (f === 'transfer') return value;
   return f === 'read' ? Object.fromEntries(ACCOUNTS.map((name, index) => [name, steps[index][2]])) : steps;
@@ -53,41 +50,39 @@ async function transact(
 ): Promise<Completion> {
   const coordinator = coordinatorOf(context.nodes);
   const steps = transactionOf(invocation);
-  const completion = completionOf(
-    await callWhenUp(context, coordinator, 'transact', { steps }, timeoutMs),
-    coordinator,
-  );
+  const reply = await callWhenUp(context, coordinator, 'transact', { steps }, timeoutMs);
+  const completion = completionOf(reply, coordinator);
   if (completion.type !== 'ok') {
     const hasNoEffect = completion.type === 'info' && steps.every(isRead);
     return hasNoEffect ? { ...completion, type: 'fail' } : completion;
   }
-  const done = isJsonObject(completion.value) ? completion.value['steps'] : undefined;
-  return { ...completion, value: resultOf(invocation, done as unknown as readonly Step[]) };
+  const performed = isJsonObject(completion.value) ? completion.value['steps'] : undefined;
+  return { ...completion, value: resultOf(invocation, performed as unknown as readonly Step[]) };
 }
 
 /**
  * Polls until no node has a transaction in doubt. At the timeout it fails, and lists those transactions by node. Null
  * stands for a node that does not answer.
  */
-async function inDoubt(context: ClientContext, timeoutMs: number): Promise<Completion> {
-  const deadline = context.now() + timeoutMs - context.nodes.length * ASK_MS - PAUSE_MS;
+async function waitUntilNoneInDoubt(context: ClientContext, timeoutMs: number): Promise<Completion> {
+  const deadline = context.now() + timeoutMs - context.nodes.length * POLL_TIMEOUT_MS - POLL_PAUSE_MS;
   for (;;) {
     const found: Record<string, Json> = {};
     for (const node of context.nodes) {
-      const reply = await context.call(node, 'in-doubt', { open: true }, ASK_MS);
+      const reply = await context.call(node, 'in-doubt', { open: true }, POLL_TIMEOUT_MS);
       const transactions = reply.kind === 'answer' ? reply.body : null;
       if (!Array.isArray(transactions) || transactions.length > 0) found[node] = transactions;
     }
     if (Object.keys(found).length === 0) return { type: 'ok', value: null };
     if (context.now() > deadline) return { type: 'fail', error: found };
-    await context.sleep(PAUSE_MS);
+    await context.sleep(POLL_PAUSE_MS);
   }
 }
 
 export const client: ClientFactory = withLargeValues((context) => ({
   invoke(invocation, timeoutMs) {
     const { f, value } = invocation;
-    if (f === 'in-doubt') return inDoubt(context, timeoutMs);
+    if (f === 'in-doubt') return waitUntilNoneInDoubt(context, timeoutMs);
     return isScript(value) ? interact(context, value, timeoutMs) : transact(context, invocation, timeoutMs);
   },
 }));

@@ -1,7 +1,7 @@
 /**
  * The part of a coordinator that does not depend on the commit protocol. It takes transactions from clients, numbers
  * them, divides them among the participants, and retries a transaction that conflicts with an older one. An interactive
- * transaction (interactive.ts) takes the same way when its client commits.
+ * transaction (interactive.ts) takes the same path when its client commits.
  */
 import { defined, textBytes, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../../harness/node/assertions.ts';
@@ -25,19 +25,18 @@ import { isRead, stepsOf, type Step } from './steps.ts';
 const OPTIONS = {
   /** An interactive transaction is aborted after this time without a request. */
   idleMs: option(positive, 30_000),
-  /** Limits on all open interactive transactions together. */
   openMax: option(count, 256),
   openBytesMax: option(count, 16 * PIECE_BYTES_MAX),
   /**
    * New transactions wait while the running ones have more bytes. Otherwise the links to the participants would
-   * overflow and drop messages, and three-phase commit cannot bear that.
+   * overflow and drop messages, and three-phase commit is unsafe if messages are lost.
    */
   runningBytesMax: option(count, PIECE_BYTES_MAX / 4),
 };
 
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/** Small limits keep transactions apart, so a search often leaves them as they are. */
+/** Small limits prevent concurrency, so a search picks the defaults half of the time. */
 export const SEARCH_OPTIONS: Readonly<Record<keyof typeof DEFAULTS, OptionRange>> = {
   idleMs: { oneOf: [50, 150, 1200] },
   openMax: { oneOf: [3, DEFAULTS.openMax] },
@@ -47,7 +46,7 @@ export const SEARCH_OPTIONS: Readonly<Record<keyof typeof DEFAULTS, OptionRange>
 
 /** Participants that do not vote in this time count as failed. */
 const VOTE_MS = 500;
-/** A coordinator that gives up early does so while the votes are on their way. */
+/** When `rarely` cuts the wait for votes short, it lasts at most this long, so that votes are still in transit. */
 const GIVE_UP_MS_MAX = 20;
 /** How long the coordinator tries to announce an abort. */
 const ABORT_MS = 500;
@@ -57,8 +56,7 @@ const WAIT_MS = 1500;
 const RETRY_PAUSE_MS = 10;
 const BUSY = 'busy: large transactions are running; try again';
 const LOGGED_BYTES_MAX = 4096;
-/** The size of the range of transaction numbers that each incarnation of the coordinator gets. */
-const NUMBERS = 1_000_000_000;
+const NUMBERS_PER_INCARNATION = 1_000_000_000;
 
 export interface Transaction {
   readonly number: number;
@@ -68,13 +66,11 @@ export interface Transaction {
 /** A vote for each participant; undefined if none came in time. */
 export type Votes = ReadonlyMap<NodeId, Vote | undefined>;
 
-/** The reason for a decision: the votes, or another cause in words. */
 export interface DecisionCause {
   readonly votes?: Votes;
   readonly why?: string | undefined;
 }
 
-/** What the client learns. */
 export type Outcome =
   | { readonly decision: 'commit'; readonly votes: Votes }
   | { readonly decision: 'abort'; readonly reason: string };
@@ -91,7 +87,7 @@ export abstract class Coordinator implements RunningNode {
   #calls: Calls | undefined;
   /** Number of starts of this node. The journal calls it `life`. */
   #incarnation = 0;
-  #next = 0;
+  #nextNumber = 0;
   #runningBytes = 0;
 
   constructor(context: NodeContext) {
@@ -112,7 +108,7 @@ export abstract class Coordinator implements RunningNode {
     this.#incarnation += 1;
     this.log.record({ type: 'life', life: this.#incarnation });
     await this.log.durable();
-    this.#next = this.#incarnation * NUMBERS;
+    this.#nextNumber = this.#incarnation * NUMBERS_PER_INCARNATION;
     this.#calls = new Calls(this.context, (from, request) => this.#receive(from, request));
     this.resume();
     const handlers = {
@@ -134,16 +130,12 @@ export abstract class Coordinator implements RunningNode {
 
   protected abstract run(transaction: Transaction): Promise<Outcome>;
 
-  /** Answers a participant. */
   protected abstract answer(from: NodeId, request: JsonObject): JsonObject | undefined;
 
-  /** Replays a journal record after a restart. */
   protected abstract apply(record: CoordinatorRecord): void;
 
-  /** The journal records that rebuild the protocol's state. */
   protected abstract image(): readonly CoordinatorRecord[];
 
-  /** Continues what a crash interrupted. */
   protected abstract resume(): void;
 
   protected ask(to: NodeId, request: JsonObject, timeoutMs?: number): Promise<JsonObject | undefined> {
@@ -176,13 +168,9 @@ export abstract class Coordinator implements RunningNode {
 
   /** Logs the decision and its reason, for people and for the checker `atomic-commitment`. */
   protected reportDecision(transaction: number, decision: Decision, { votes, why }: DecisionCause): void {
-    const told = [...(votes ?? [])].map(([participant, vote]) => [participant, vote?.vote ?? 'none']);
-    this.context.log.info('decided', {
-      transaction,
-      decision,
-      ...(votes === undefined ? {} : { votes: Object.fromEntries(told) as JsonObject }),
-      ...(why === undefined ? {} : { why }),
-    });
+    const cast = [...(votes ?? [])].map(([participant, vote]) => [participant, vote?.vote ?? 'none']);
+    const cause = defined({ votes: votes && (Object.fromEntries(cast) as JsonObject), why });
+    this.context.log.info('decided', { transaction, decision, ...cause });
   }
 
   /** Decides to abort, and tells these participants. An abort needs no record, and those that miss it will ask. */
@@ -197,19 +185,20 @@ export abstract class Coordinator implements RunningNode {
 
   #receive(from: NodeId, request: JsonObject): JsonObject | undefined {
     if (request['type'] !== 'open') return this.answer(from, request);
-    return { open: this.unfinished.has(transactionIn(request) ?? -1) };
+    const transaction = transactionIn(request);
+    return { open: transaction !== undefined && this.unfinished.has(transaction) };
   }
 
   async #transact(body: JsonObject): Promise<Json> {
     const steps = stepsOf(body);
     const { clock, random, timers } = this.context;
-    const giveUp = clock.monotonic() + WAIT_MS;
-    const age = this.#next;
+    const deadline = clock.monotonic() + WAIT_MS;
+    const age = this.#nextNumber;
     for (let attempt = 1; ; attempt++) {
-      const done = await this.#attempt({ number: this.#begin(), age, steps });
-      sometimes(attempt > 2 && typeof done !== 'string', 'a transaction commits after several conflicts');
-      if (typeof done !== 'string') return { steps: done };
-      if (done !== 'conflict' || clock.monotonic() > giveUp) throw new Refusal(done);
+      const result = await this.#attempt({ number: this.#begin(), age, steps });
+      sometimes(attempt > 2 && 'steps' in result, 'a transaction commits after several conflicts');
+      if ('steps' in result) return result;
+      if (result.reason !== 'conflict' || clock.monotonic() > deadline) throw new Refusal(result.reason);
       await pause(timers, random.between(0, attempt * RETRY_PAUSE_MS));
     }
   }
@@ -218,12 +207,12 @@ export abstract class Coordinator implements RunningNode {
     const protocol: Protocol = {
       begin: () => this.#begin(),
       lock: (attempt, [f, key]) => {
-        const [[home, branch]] = this.#divide({ ...attempt, steps: [[f, key, null]] });
+        const [[home, branch]] = this.#splitIntoBranches({ ...attempt, steps: [[f, key, null]] });
         return [home, this.ask(home, { type: 'lock', branch }, WAIT_MS)];
       },
       commit: async (attempt) => {
-        const done = await this.#attempt(attempt);
-        return typeof done === 'string' ? done : undefined;
+        const result = await this.#attempt(attempt);
+        return 'reason' in result ? result.reason : undefined;
       },
       abort: (transaction, participants, why) => this.abort(transaction, participants, { why }),
     };
@@ -232,60 +221,56 @@ export abstract class Coordinator implements RunningNode {
 
   #begin(): number {
     always(this.isStored('life'), 'a range of numbers is on disk before it is used');
-    this.unfinished.add(this.#next);
-    return this.#next++;
+    this.unfinished.add(this.#nextNumber);
+    return this.#nextNumber++;
   }
 
   /** Runs the commit protocol. Returns the steps with their results, or the reason for an abort. */
-  async #attempt(attempt: Attempt): Promise<readonly Step[] | string> {
+  async #attempt(attempt: Attempt): Promise<{ steps: readonly Step[] } | { reason: string }> {
     const { number, steps, incarnations } = attempt;
     const { clock, log, timers } = this.context;
     if (steps.length === 0) {
       this.unfinished.delete(number);
-      return steps;
+      return { steps };
     }
-    const giveUp = clock.monotonic() + WAIT_MS;
+    const deadline = clock.monotonic() + WAIT_MS;
     while (this.#runningBytes > this.#limits.runningBytesMax) {
-      if (clock.monotonic() > giveUp) {
+      if (clock.monotonic() > deadline) {
         this.abort(number, incarnations?.keys() ?? [], { why: BUSY });
-        return BUSY;
+        return { reason: BUSY };
       }
       await pause(timers, RETRY_PAUSE_MS);
     }
     const bytes = textBytes(steps);
     log.info('began', { transaction: number, ...(bytes <= LOGGED_BYTES_MAX && { steps }) });
-    const transaction = { number, branches: this.#divide(attempt) };
+    const transaction = { number, branches: this.#splitIntoBranches(attempt) };
     this.#runningBytes += bytes;
     const outcome = await this.run(transaction);
     this.#runningBytes -= bytes;
-    if (outcome.decision === 'commit')
-      always(this.isStored('commit', number), 'a commit is on disk before its client hears of it', {
-        number,
-      });
-    return outcome.decision === 'commit' ? resultsOf(steps, transaction, outcome.votes) : outcome.reason;
+    if (outcome.decision === 'abort') return { reason: outcome.reason };
+    always(this.isStored('commit', number), 'a commit is on disk before its client hears of it', { number });
+    return { steps: resultsOf(steps, transaction, outcome.votes) };
   }
 
-  /** Divides the steps among the participants. */
-  #divide({ number, age, steps, incarnations }: Attempt): Transaction['branches'] {
+  #splitIntoBranches({ number, age, steps, incarnations }: Attempt): Transaction['branches'] {
     const { id, peers } = this.context;
-    const all = participantsOf([id, ...peers]);
-    const homes = Map.groupBy(steps, ([, key]) => homeOf(key, all));
+    const participants = participantsOf([id, ...peers]);
+    const homes = Map.groupBy(steps, ([, key]) => homeOf(key, participants));
     const settled = Math.min(...this.unfinished);
-    const whole = { transaction: number, age, settled, participants: [...homes.keys()] };
-    const branches = [...homes].map(([home, own]): [NodeId, Branch] => [
+    const common = { transaction: number, age, settled, participants: [...homes.keys()] };
+    const branches = [...homes].map(([home, branchSteps]): [NodeId, Branch] => [
       home,
-      { ...whole, steps: own, ...defined({ incarnation: incarnations?.get(home) }) },
+      { ...common, steps: branchSteps, ...defined({ incarnation: incarnations?.get(home) }) },
     ]);
     return new Map(branches);
   }
 }
 
-/** The steps in the client's order, with the values that were read. */
 function resultsOf(steps: readonly Step[], { branches }: Transaction, votes: Votes): readonly Step[] {
   const results = new Map<Step, Json>();
-  for (const [participant, { steps: own }] of branches) {
+  for (const [participant, { steps: branchSteps }] of branches) {
     const vote = votes.get(participant);
-    if (vote?.vote === 'yes') own.forEach((step, index) => results.set(step, vote.results[index]));
+    if (vote?.vote === 'yes') branchSteps.forEach((step, index) => results.set(step, vote.results[index]));
   }
   return steps.map((step) => (isRead(step) ? ['r', step[1], results.get(step) ?? null] : step));
 }

@@ -23,7 +23,6 @@ export function isScript(value: Json): value is Script {
   return Array.isArray(first) && first[0] === 'begin';
 }
 
-/** The error of a transaction that ended as its client had planned. */
 export const endedBy = (ending: Ending): string => `the client chose to ${ending}`;
 
 export async function interact(
@@ -39,19 +38,17 @@ export async function interact(
   const ask: Ask = async (path, body) => {
     const leftMs = deadline - context.now();
     if (leftMs < 1) return failed('no time was left');
-    return completionOf(
-      await context.call(node, path, { ...(begun.value as JsonObject), ...body }, leftMs),
-      node,
-    );
+    const reply = await context.call(node, path, { ...(begun.value as JsonObject), ...body }, leftMs);
+    return completionOf(reply, node);
   };
-  const done: Json[] = [];
+  const performed: Json[] = [];
   for (const step of script.slice(1, -1) as Step[]) {
     const answer = await perform(step, ask);
     if (answer.type !== 'ok') {
       await ask('abort');
       return failed(answer.error);
     }
-    done.push(step[0] === 'r' ? ['r', step[1], (answer.value as JsonObject)['value']] : step);
+    performed.push(step[0] === 'r' ? ['r', step[1], (answer.value as JsonObject)['value']] : step);
   }
   const end = script[script.length - 1] as End;
   const [ending, thinkMs = 0] = end;
@@ -59,7 +56,7 @@ export async function interact(
   if (ending === 'abandon') return failed(endedBy(ending));
   const ended = await ask(ending);
   if (ending === 'abort') return failed(ended.type === 'ok' ? endedBy(ending) : ended.error);
-  return ended.type === 'ok' ? { ...ended, value: [['begin'], ...done, end] } : ended;
+  return ended.type === 'ok' ? { ...ended, value: [['begin'], ...performed, end] } : ended;
 }
 
 async function perform([f, key, value]: Step, ask: Ask): Promise<Completion> {

@@ -16,39 +16,34 @@ import { transactionIn, voteIn, type Attempt } from './branch.ts';
 import { flawOf, isAccount, isRead, STEPS_MAX, type Step } from './steps.ts';
 
 export interface InteractiveLimits {
-  /** How long a transaction stays open without a request. */
   readonly idleMs: number;
-  /** Limits on all open transactions together. */
   readonly openMax: number;
   readonly openBytesMax: number;
 }
 
-/** What interactive transactions need of the coordinator. */
 export interface Protocol {
-  /** Returns the number of a new transaction. */
   begin(): number;
   /** Asks the key's participant for the step's lock, and for the value if the step reads. */
   lock(attempt: Attempt, step: Step): readonly [NodeId, Promise<JsonObject | undefined>];
-  /** Returns the reason if the transaction aborts. */
+  /** Resolves with undefined after a commit, and with the reason after an abort. */
   commit(attempt: Attempt): Promise<string | undefined>;
   abort(transaction: number, participants: Iterable<NodeId>, why: string): void;
 }
 
-interface Open extends Attempt {
+interface OpenTransaction extends Attempt {
   readonly steps: Step[];
   readonly incarnations: Map<NodeId, string>;
-  /** The size of the steps. */
   bytes: number;
   /** The participant that a request is waiting for. */
   waitsFor: NodeId | undefined;
-  cancelTimeOut: () => void;
+  cancelIdleTimer: () => void;
 }
 
 export class InteractiveTransactions {
   readonly #protocol: Protocol;
   readonly #timers: NodeTimers;
   readonly #limits: InteractiveLimits;
-  readonly #open = new Map<number, Open>();
+  readonly #open = new Map<number, OpenTransaction>();
 
   constructor(protocol: Protocol, timers: NodeTimers, limits: InteractiveLimits) {
     this.#protocol = protocol;
@@ -59,10 +54,10 @@ export class InteractiveTransactions {
   get handlers(): Record<string, RequestHandler> {
     return {
       begin: () => ({ transaction: this.#begin() }),
-      read: async (body) => ({ value: await this.#perform(this.#idle(body), stepOf('r', body)) }),
-      write: (body) => this.#perform(this.#idle(body), stepOf('w', body)),
-      delete: (body) => this.#perform(this.#idle(body), stepOf('delete', body)),
-      commit: (body) => this.#commit(this.#idle(body)),
+      read: async (body) => ({ value: await this.#perform(this.#findIdle(body), parseStep('r', body)) }),
+      write: (body) => this.#perform(this.#findIdle(body), parseStep('w', body)),
+      delete: (body) => this.#perform(this.#findIdle(body), parseStep('delete', body)),
+      commit: (body) => this.#commit(this.#findIdle(body)),
       abort: (body) => {
         this.#abort(this.#find(body), 'its client asked for it');
         return null;
@@ -77,24 +72,23 @@ export class InteractiveTransactions {
     }
     const number = this.#protocol.begin();
     const empty = { steps: [], incarnations: new Map(), bytes: 0, waitsFor: undefined };
-    const open: Open = { number, age: number, ...empty, cancelTimeOut: () => undefined };
+    const open: OpenTransaction = { number, age: number, ...empty, cancelIdleTimer: () => undefined };
     this.#open.set(number, open);
-    this.#awaitRequest(open);
+    this.#startIdleTimer(open);
     return number;
   }
 
-  /** Returns the value if the step reads, and otherwise null. */
-  async #perform(open: Open, step: Step): Promise<Json> {
-    this.#makeRoom(open, step);
-    open.cancelTimeOut();
+  async #perform(open: OpenTransaction, step: Step): Promise<Json> {
+    this.#reserveBytes(open, step);
+    open.cancelIdleTimer();
     const written = open.steps.findLast((earlier) => !isRead(earlier) && equal(earlier[1], step[1]));
     const value = written === undefined ? await this.#lock(open, step) : written[2];
     open.steps.push(step);
-    this.#awaitRequest(open);
+    this.#startIdleTimer(open);
     return isRead(step) ? value : null;
   }
 
-  #makeRoom(open: Open, step: Step): void {
+  #reserveBytes(open: OpenTransaction, step: Step): void {
     const bytes = textBytes(step);
     const { openBytesMax } = this.#limits;
     if (open.steps.length === STEPS_MAX || open.bytes + bytes > PIECE_BYTES_MAX) {
@@ -108,54 +102,54 @@ export class InteractiveTransactions {
   }
 
   /** Aborts the transaction if it does not get the lock. That is what resolves deadlocks (locks.ts). */
-  async #lock(open: Open, step: Step): Promise<Json> {
+  async #lock(open: OpenTransaction, step: Step): Promise<Json> {
     const [home, asked] = this.#protocol.lock(open, step);
     open.waitsFor = home;
     const answer = await asked;
     if (!this.#open.has(open.number)) throw new Refusal('aborted: its client asked for it');
-    const [vote, incarnation] = [voteIn(answer), answer?.['incarnation']];
+    const vote = voteIn(answer);
+    const incarnation = answer?.['incarnation'];
     if (vote?.vote !== 'yes' || typeof incarnation !== 'string') {
       const reason = vote?.vote === 'no' ? vote.reason : `no lock from ${home} in time`;
       this.#abort(open, reason);
       throw new Refusal(`aborted: ${reason}`);
     }
     open.waitsFor = undefined;
-    always(
-      (open.incarnations.get(home) ?? incarnation) === incarnation,
-      'all locks at a node are from one of its lives',
-    );
+    const isSameIncarnation = (open.incarnations.get(home) ?? incarnation) === incarnation;
+    always(isSameIncarnation, 'all locks at a node are from one of its lives');
     open.incarnations.set(home, incarnation);
     return vote.results[0];
   }
 
-  async #commit(open: Open): Promise<null> {
+  async #commit(open: OpenTransaction): Promise<null> {
     this.#close(open);
     const reason = await this.#protocol.commit(open);
     if (reason !== undefined) throw new Refusal(`aborted: ${reason}`);
     return null;
   }
 
-  #abort(open: Open, why: string): void {
+  #abort(open: OpenTransaction, why: string): void {
     const { number, incarnations, waitsFor } = open;
     this.#close(open);
     const participants = new Set(incarnations.keys());
-    this.#protocol.abort(number, waitsFor === undefined ? participants : participants.add(waitsFor), why);
+    if (waitsFor !== undefined) participants.add(waitsFor);
+    this.#protocol.abort(number, participants, why);
   }
 
-  #close(open: Open): void {
+  #close(open: OpenTransaction): void {
     always(this.#open.get(open.number) === open, 'an interactive transaction ends once');
-    open.cancelTimeOut();
+    open.cancelIdleTimer();
     this.#open.delete(open.number);
   }
 
-  #awaitRequest(open: Open): void {
-    open.cancelTimeOut = this.#timers.after(this.#limits.idleMs, () =>
+  #startIdleTimer(open: OpenTransaction): void {
+    open.cancelIdleTimer = this.#timers.after(this.#limits.idleMs, () =>
       this.#abort(open, 'its client was silent'),
     );
   }
 
   /** Ended transactions are forgotten at once. No number is used twice, so a late request is always refused. */
-  #find(body: JsonObject): Open {
+  #find(body: JsonObject): OpenTransaction {
     const number = transactionIn(body);
     if (number === undefined)
       throw malformed('transaction', 'must be a transaction number returned by the request "begin"');
@@ -166,15 +160,16 @@ export class InteractiveTransactions {
     );
   }
 
-  #idle(body: JsonObject): Open {
+  #findIdle(body: JsonObject): OpenTransaction {
     const open = this.#find(body);
     if (open.waitsFor === undefined) return open;
     throw new Refusal(`busy: transaction ${open.number} is in another request; wait for its answer`);
   }
 }
 
-function stepOf(f: 'r' | 'w' | 'delete', body: JsonObject): Step {
-  const missing = ['key', ...(f === 'w' ? ['value'] : [])].find((field) => !Object.hasOwn(body, field));
+function parseStep(f: 'r' | 'w' | 'delete', body: JsonObject): Step {
+  const required = f === 'w' ? ['key', 'value'] : ['key'];
+  const missing = required.find((field) => !Object.hasOwn(body, field));
   if (missing !== undefined) throw malformed(missing, 'is missing');
   const step: Step = [f, body['key'], f === 'w' ? body['value'] : null];
   if (f !== 'r' && isAccount(step[1])) throw malformed('key', 'names an account; use transact with "add"');

@@ -12,15 +12,15 @@ import { coordinatorOf } from './roles.ts';
 import type { Store } from './store.ts';
 
 /** How often a participant asks whether an interactive transaction is still open, and how long it waits for a yes. */
-const WATCH_MS = { every: 500, answer: 1000 };
-/** A participant that gives up early does so while the transaction's next requests are on their way. */
+const WATCH_INTERVAL_MS = 500;
+const WATCH_TIMEOUT_MS = 1000;
+/** When `rarely` aborts such a transaction early, it does so within this time, while requests are in transit. */
 const GIVE_UP_MS_MAX = 30;
 
 export abstract class Participant implements RunningNode {
   protected readonly context: NodeContext;
   protected readonly store: Store;
   protected readonly coordinator: NodeId;
-  /** The transactions whose decision this participant waits for. */
   readonly #waiting = new Set<number>();
   /** The interactive transactions that have asked for locks here lately. */
   readonly #watched = new Set<number>();
@@ -37,12 +37,12 @@ export abstract class Participant implements RunningNode {
     this.#calls = new Calls(this.context, (from, request) => this.#receive(from, request));
     for (const transaction of this.store.inDoubt) {
       const promised = this.store.promised(transaction);
-      if (promised !== undefined) void this.#wait(promised.branch);
+      if (promised !== undefined) void this.#awaitDecisionOnce(promised.branch);
     }
-    const inDoubt = ({ open }: JsonObject): number[] => [
-      ...this.store.inDoubt,
-      ...[...this.#watched].filter((transaction) => open === true && this.store.isActive(transaction)),
-    ];
+    const inDoubt = ({ open }: JsonObject): number[] => {
+      const active = [...this.#watched].filter((transaction) => this.store.isActive(transaction));
+      return open === true ? [...this.store.inDoubt, ...active] : this.store.inDoubt;
+    };
     this.context.clients.serve(withinLimits({ 'in-doubt': inDoubt }));
   }
 
@@ -53,7 +53,6 @@ export abstract class Participant implements RunningNode {
   /** Runs after the first yes, and after a restart for each transaction in doubt. Ends when the decision is known. */
   protected abstract awaitDecision(branch: Branch): Promise<void>;
 
-  /** Answers the coordinator and other participants. */
   protected abstract answer(from: NodeId, request: JsonObject): Promise<JsonObject | undefined>;
 
   protected ask(to: NodeId, request: JsonObject, timeoutMs?: number): Promise<JsonObject | undefined> {
@@ -80,15 +79,15 @@ export abstract class Participant implements RunningNode {
       always(this.store.isStored('promised', transaction), 'a yes is on disk before it is sent', {
         transaction,
       });
-      void this.#wait(branch);
+      void this.#awaitDecisionOnce(branch);
     } else always(!this.store.isActive(transaction), 'a no leaves no locks behind', { transaction });
     return vote;
   }
 
   /** Whether the transaction's locks were lost in a crash. Others may have changed what it has read. */
   #lostLocks({ transaction, incarnation }: Branch): boolean {
-    const isOlder = incarnation !== undefined && incarnation !== this.#calls?.incarnation;
-    return isOlder && this.store.promised(transaction) === undefined;
+    const isFromEarlierIncarnation = incarnation !== undefined && incarnation !== this.#calls?.incarnation;
+    return isFromEarlierIncarnation && this.store.promised(transaction) === undefined;
   }
 
   /**
@@ -102,9 +101,9 @@ export abstract class Participant implements RunningNode {
     let isOpen = !rarely('give up an interactive transaction');
     if (!isOpen) await pause(timers, random.between(0, GIVE_UP_MS_MAX));
     while (isOpen) {
-      await pause(timers, WATCH_MS.every);
+      await pause(timers, WATCH_INTERVAL_MS);
       if (!this.store.isActive(transaction)) break;
-      const answer = await this.ask(this.coordinator, { type: 'open', transaction }, WATCH_MS.answer);
+      const answer = await this.ask(this.coordinator, { type: 'open', transaction }, WATCH_TIMEOUT_MS);
       isOpen = answer?.['open'] === true;
     }
     this.#watched.delete(transaction);
@@ -113,7 +112,7 @@ export abstract class Participant implements RunningNode {
     await this.store.decide(transaction, 'abort', `${this.coordinator} did not say that it was open`);
   }
 
-  async #wait(branch: Branch): Promise<void> {
+  async #awaitDecisionOnce(branch: Branch): Promise<void> {
     const { transaction } = branch;
     if (this.#waiting.has(transaction)) return;
     this.#waiting.add(transaction);

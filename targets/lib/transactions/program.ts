@@ -5,18 +5,23 @@ import type { Participant } from './participant.ts';
 import { coordinatorOf } from './roles.ts';
 import { Store } from './store.ts';
 
-/** The classes that a protocol, or a broken variant of it, consists of. */
 export interface Roles {
   readonly Coordinator: new (context: NodeContext) => Coordinator;
   readonly Participant: new (context: NodeContext, store: Store) => Participant;
   readonly Store?: new (context: NodeContext) => Store;
 }
 
-export function transactionProgram({ Coordinator, Participant, Store: Own = Store }: Roles): NodeProgram {
+export function transactionProgram({
+  Coordinator,
+  Participant,
+  Store: StoreClass = Store,
+}: Roles): NodeProgram {
   return {
     async start(context): Promise<RunningNode> {
       const isCoordinator = context.id === coordinatorOf([context.id, ...context.peers]);
-      const node = isCoordinator ? new Coordinator(context) : new Participant(context, new Own(context));
+      const node = isCoordinator
+        ? new Coordinator(context)
+        : new Participant(context, new StoreClass(context));
       await node.start();
       return node;
     },

@@ -15,7 +15,6 @@ export function participantsOf(nodes: readonly NodeId[]): NodeId[] {
   return nodes.toSorted(inOrder).slice(1);
 }
 
-/** The participant that stores this key. */
 export function homeOf(key: Json, participants: readonly NodeId[]): NodeId {
   return participants[crc32OfValue(key) % participants.length];
 }

@@ -12,17 +12,15 @@ import { shortened } from '../user-values.ts';
 /** Reads a key, sets its value, deletes it, appends to its list, or adds an amount to its account. */
 export type Step = readonly ['r' | 'w' | 'delete' | 'append' | 'add', Json, Json];
 
-/** The balance of an account that no transaction has changed. */
 export const OPENING_BALANCE = 100;
 
 /** Each step holds locks and is sent between nodes, so a transaction is limited. */
 export const STEPS_MAX = 100;
 
-const TAKES =
+const STEP_FORMS =
   '["r", key, null], ["w", key, value], ["delete", key, null], ["append", key, element] or ' +
   '["add", ["account", name], integer]';
-/** How many characters of a malformed step a refusal repeats. */
-const SHOWN_MAX = 200;
+const SHOWN_STEP_LENGTH_MAX = 200;
 
 export const isAccount = (key: Json): boolean =>
   Array.isArray(key) && key.length === 2 && key[0] === 'account';
@@ -40,14 +38,13 @@ function isStep(item: Json): item is Step {
 export const isSteps = (value: Json | undefined): value is readonly Step[] =>
   Array.isArray(value) && (value as readonly Json[]).every(isStep);
 
-/** Completes "step 2 …" for a step that is malformed or too large. */
+/** What is wrong with a step, as the rest of a sentence that begins "step 2". Undefined for a valid step. */
 export function flawOf(item: Json): string | undefined {
-  if (!isStep(item)) return `is ${shortened(canonical(item), SHOWN_MAX)}; expected ${TAKES}`;
+  if (!isStep(item)) return `is ${shortened(canonical(item), SHOWN_STEP_LENGTH_MAX)}; expected ${STEP_FORMS}`;
   if (!fits(item[1], KEY_BYTES_MAX)) return `has a key of more than ${KEY_BYTES_MAX} bytes as JSON`;
   return fits(item[2]) ? undefined : `has a value of more than ${VALUE_BYTES_MAX} bytes as JSON`;
 }
 
-/** The steps in a client's request. Throws a Refusal that names the first malformed one. */
 export function stepsOf({ steps = null }: JsonObject): readonly Step[] {
   if (!Array.isArray(steps) || steps.length === 0 || steps.length > STEPS_MAX) {
     throw malformed('steps', `must be a list of 1 to ${STEPS_MAX} steps`);
@@ -65,9 +62,9 @@ export interface Effects {
   readonly writes: ReadonlyMap<string, Json>;
 }
 
-/** The results travel in one message, and the new values are one record of the journal. */
-const tooMuch = (does: string): string =>
-  `too-large: the transaction ${does} more than ${PIECE_BYTES_MAX} bytes at one node; divide it`;
+/** The limit exists because the results travel in one message, and the new values are one record of the journal. */
+const tooLarge = (verb: 'reads' | 'changes'): string =>
+  `too-large: the transaction ${verb} more than ${PIECE_BYTES_MAX} bytes at one node; divide it`;
 
 /**
  * Performs the steps on a store, without changing it. Returns the reason if one of them is impossible.
@@ -80,22 +77,23 @@ export function perform(steps: readonly Step[], values: ReadonlyMap<string, Json
   let readBytes = 0;
   for (const [f, key, value] of steps) {
     const name = canonical(key);
-    const held = (writes.has(name) ? writes : values).get(name) ?? (isAccount(key) ? OPENING_BALANCE : null);
+    const current = writes.has(name) ? writes.get(name) : values.get(name);
+    const held = current ?? (isAccount(key) ? OPENING_BALANCE : null);
     results.push(f === 'r' ? held : null);
     if (f === 'r') {
       readBytes += textBytes(held);
-      if (readBytes > PIECE_BYTES_MAX) return tooMuch('reads');
+      if (readBytes > PIECE_BYTES_MAX) return tooLarge('reads');
       continue;
     }
-    const next = changed(f, held, value);
+    const next = applyStep(f, held, value);
     if (typeof next === 'string') return next;
     writes.set(name, next.value);
   }
-  return excessOf(writes) ?? { results, writes };
+  return checkWriteSizes(writes) ?? { results, writes };
 }
 
 /** The value after the step, or the reason why the step is impossible. */
-function changed(f: Step[0], held: Json, value: Json): { readonly value: Json } | string {
+function applyStep(f: Step[0], held: Json, value: Json): { readonly value: Json } | string {
   if (f === 'append') {
     const list = held ?? [];
     return Array.isArray(list) ? { value: [...(list as readonly Json[]), value] } : 'not-a-list';
@@ -107,13 +105,13 @@ function changed(f: Step[0], held: Json, value: Json): { readonly value: Json } 
 }
 
 /** A short request can still write much, because each append writes its whole list again. */
-function excessOf(writes: Effects['writes']): string | undefined {
+function checkWriteSizes(writes: Effects['writes']): string | undefined {
   let total = 0;
   for (const [name, value] of writes) {
     const bytes = textBytes(value);
     if (bytes > VALUE_BYTES_MAX) return `too-large: the list ${name} would exceed ${VALUE_BYTES_MAX} bytes`;
     total += bytes;
-    if (total > PIECE_BYTES_MAX) return tooMuch('changes');
+    if (total > PIECE_BYTES_MAX) return tooLarge('changes');
   }
   return undefined;
 }

@@ -1,18 +1,17 @@
 /**
- * The store of one participant. It can promise to commit a transaction, keeps that promise in a restart, and carries
- * out the decision later. It knows no commit protocol: those are in two-phase-commit and three-phase-commit.
+ * The store of one participant. It votes on a branch, keeps a yes across restarts, and carries out the decision. It
+ * knows no commit protocol.
  *
- * A promise is one forced log record with the new values. The locks of the transaction follow from its steps, so they
- * return after a restart as well. That includes locks of keys that were only read. Otherwise another transaction could
- * write such a key between the restart and the decision, and the reader would have seen two different moments.
- * Before its vote, an interactive transaction has only locks here, and nothing on disk.
+ * A promise is one synced journal record with the steps and the new values. A restart takes the locks of those steps
+ * again, also for keys that were only read. Otherwise another transaction could write such a key before the decision,
+ * which would break serializability. Before its vote, an interactive transaction has only locks here, nothing on disk.
  */
 import { canonical, defined, equal, type Json } from '../../../harness/base/json.ts';
 import { always, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeContext } from '../../../harness/node/program.ts';
 import { DurableState } from '../storage/durable-state.ts';
 import type { Branch, Decision, Vote } from './branch.ts';
-import { LockTable, type Claim } from './locks.ts';
+import { LockTable, type LockRequest } from './locks.ts';
 import { isRead, perform, type Effects } from './steps.ts';
 
 /** A transaction that this participant has promised to commit, and whose outcome it does not know. */
@@ -27,7 +26,6 @@ export interface Promised {
   readonly since: number;
 }
 
-/** A change of the store, as a journal record. */
 type Change =
   | { readonly type: 'promised'; readonly branch: Branch; readonly writes: Promised['writes'] }
   | { readonly type: 'pre-committed'; readonly transaction: number }
@@ -56,7 +54,7 @@ export class Store {
 
   async recover(): Promise<void> {
     await this.#disk.recover((record) => this.#apply(record as Change, true));
-    for (const { branch } of this.#promised.values()) void this.locks.acquire(claimOf(branch));
+    for (const { branch } of this.#promised.values()) void this.locks.acquire(lockRequestOf(branch));
     sometimes(this.#promised.size > 1, 'a participant restarts with several transactions in doubt');
     const decided = (wanted: Decision): number[] =>
       [...this.#decided].filter(([, decision]) => decision === wanted).map(([transaction]) => transaction);
@@ -64,7 +62,6 @@ export class Store {
     this.#context.log.info('recovered', known);
   }
 
-  /** The transactions whose outcome this participant does not know. */
   get inDoubt(): number[] {
     return [...this.#promised.keys()];
   }
@@ -115,8 +112,8 @@ export class Store {
   /** Locks the keys, performs the steps, and votes yes. Votes no after a lock conflict or an impossible step. */
   prepare(branch: Branch): Promise<Vote> {
     const { transaction } = branch;
-    const begun = this.#votes.get(transaction);
-    if (begun !== undefined) return begun;
+    const inProgress = this.#votes.get(transaction);
+    if (inProgress !== undefined) return inProgress;
     const vote = this.#vote(branch).finally(() => this.#votes.delete(transaction));
     this.#votes.set(transaction, vote);
     return vote;
@@ -125,26 +122,28 @@ export class Store {
   async #vote(branch: Branch): Promise<Vote> {
     const { transaction, participants, steps, incarnation } = branch;
     const earlier = this.#promised.get(transaction)?.branch;
-    const again = earlier !== undefined;
-    if (again) always(equal(earlier.steps, steps), 'no two transactions have one number', { transaction });
-    sometimes(again, 'a participant repeats its yes');
-    if (incarnation !== undefined && !this.#isOver(transaction))
+    const isRepeated = earlier !== undefined;
+    if (isRepeated)
+      always(equal(earlier.steps, steps), 'no two transactions have one number', { transaction });
+    sometimes(isRepeated, 'a participant repeats its yes');
+    const isInteractive = incarnation !== undefined;
+    if (isInteractive && !this.#isOver(transaction))
       always(this.#isLocked(branch), 'an interactive transaction has kept its locks until its vote', {
         transaction,
       });
     // The client of an interactive transaction has the results of its reads already.
     const effects = await this.#perform(
       branch,
-      incarnation === undefined ? steps : steps.filter((step) => !isRead(step)),
+      isInteractive ? steps.filter((step) => !isRead(step)) : steps,
     );
     if ('vote' in effects) return effects;
     // The decision can arrive during any await, so it is checked again after each.
-    if (this.decisionOn(transaction) !== undefined) return this.#tooLate(transaction);
-    if (!again) {
+    if (this.decisionOn(transaction) !== undefined) return this.#voteNoAfterDecision(transaction);
+    if (!isRepeated) {
       this.#record({ type: 'promised', branch, writes: [...effects.writes] });
       this.#context.failPoint('promise-written');
       await this.promiseStored();
-      if (this.decisionOn(transaction) !== undefined) return this.#tooLate(transaction);
+      if (this.decisionOn(transaction) !== undefined) return this.#voteNoAfterDecision(transaction);
       this.#context.log.info('voted', { transaction, vote: 'yes', participants });
     }
     return { vote: 'yes', results: effects.results };
@@ -153,12 +152,12 @@ export class Store {
   /** Takes the locks of the branch, and performs these steps of it. Returns a no if the transaction cannot go on. */
   async #perform(branch: Branch, steps: Branch['steps']): Promise<Effects | Vote> {
     const { transaction } = branch;
-    if (this.#isOver(transaction)) return this.#tooLate(transaction);
-    const isLocked = this.#promised.has(transaction) || (await this.locks.acquire(claimOf(branch)));
-    if (!isLocked) return this.#refuse(branch, 'conflict');
-    if (this.decisionOn(transaction) !== undefined) return this.#tooLate(transaction);
+    if (this.#isOver(transaction)) return this.#voteNoAfterDecision(transaction);
+    const isLocked = this.#promised.has(transaction) || (await this.locks.acquire(lockRequestOf(branch)));
+    if (!isLocked) return this.#voteNo(branch, 'conflict');
+    if (this.decisionOn(transaction) !== undefined) return this.#voteNoAfterDecision(transaction);
     const effects = perform(steps, this.#values);
-    return typeof effects === 'string' ? this.#refuse(branch, effects) : effects;
+    return typeof effects === 'string' ? this.#voteNo(branch, effects) : effects;
   }
 
   /** Resolves when the record of the vote is on disk. The vote must not leave this node before. */
@@ -174,13 +173,13 @@ export class Store {
     return steps.every((step) => this.locks.protects(transaction, canonical(step[1]), !isRead(step)));
   }
 
-  #tooLate(transaction: number): Vote {
+  #voteNoAfterDecision(transaction: number): Vote {
     sometimes(transaction < this.#settled, 'a request arrives after its transaction is forgotten');
     this.locks.release(transaction);
     return { vote: 'no', reason: 'aborted' };
   }
 
-  #refuse({ transaction, settled }: Branch, reason: string): Vote {
+  #voteNo({ transaction, settled }: Branch, reason: string): Vote {
     this.#settle(settled);
     this.#refused.add(transaction);
     this.locks.release(transaction);
@@ -188,7 +187,6 @@ export class Store {
     return { vote: 'no', reason };
   }
 
-  /** Stores that all participants have voted yes. */
   preCommit(transaction: number): Promise<void> {
     if (this.#promised.get(transaction)?.preCommitted === false) {
       this.#record({ type: 'pre-committed', transaction });
@@ -197,8 +195,7 @@ export class Store {
   }
 
   /**
-   * Carries out the decision. It logs why it was made, and how long it was in doubt if it did not crash meanwhile.
-   * Resolves when the decision is on disk. A repeated decision changes nothing.
+   * Carries out the decision, and resolves when it is on disk. A repeated decision changes nothing.
    *
    * The locks are released before the write ends. That is safe, because a transaction that sees the new values can vote
    * only after this record is on disk.
@@ -267,7 +264,6 @@ export class Store {
     }
   }
 
-  /** Forgets the transactions that have ended everywhere. */
   #settle(below: number): void {
     if (below <= this.#settled) return;
     this.#settled = below;
@@ -276,21 +272,25 @@ export class Store {
     }
   }
 
-  /** A mistake in the image would otherwise show only after a restart. */
+  /** The records of a rewritten journal. Without the assertion, a bug in them would show only after a restart. */
   #checkedImage(): Change[] {
-    const [image, copy] = [[...this.#image()], new Store(this.#context)];
+    const image = [...this.#image()];
+    const copy = new Store(this.#context);
     for (const change of image) copy.#apply(change, true);
     always(equal(copy.#durablePart(), this.#durablePart()), 'a rewritten journal rebuilds the store');
     return image;
   }
 
   #durablePart(): Json {
-    const promised = [...this.#promised.values()].map((one) => [one.branch, one.writes, one.preCommitted]);
+    const promised = [...this.#promised.values()].map((promise) => [
+      promise.branch,
+      promise.writes,
+      promise.preCommitted,
+    ]);
     const unsettled = [...this.#decided].filter(([transaction]) => transaction >= this.#settled);
     return [this.#settled, [...this.#values], unsettled, promised];
   }
 
-  /** The journal records that rebuild the current state. */
   *#image(): Iterable<Change> {
     yield { type: 'settled', below: this.#settled };
     for (const [key, value] of this.#values) yield { type: 'value', key, value };
@@ -302,7 +302,7 @@ export class Store {
   }
 }
 
-function claimOf({ transaction, age, steps }: Branch): Claim {
+function lockRequestOf({ transaction, age, steps }: Branch): LockRequest {
   const keys = new Map<string, boolean>();
   for (const step of steps) {
     const key = canonical(step[1]);

@@ -1,6 +1,5 @@
 /**
- * Wrong on purpose: a new leader runs phase 1 only for the slots in its own log, and treats all later ones as
- * free.
+ * Wrong on purpose: a new leader runs phase 1 only for the slots in its own log, and treats all later ones as free.
  *
  * Paxos Made Simple, section 3: a new leader executes phase 1 for all slots. In slots where it accepted
  * nothing itself, other acceptors may have accepted a command, and that command may be chosen.

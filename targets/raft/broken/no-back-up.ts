@@ -10,11 +10,11 @@ import type { AppendReject } from '../messages.ts';
 import { raftProgram, StoreNode } from '../node.ts';
 
 /** Lower than every log index, so it never matches the index that the leader is probing. */
-const LONG_AGO = -1;
+const OUTDATED_INDEX = -1;
 
 class NoBackUp extends StoreNode {
   protected override onAppendReject(from: NodeId, reject: AppendReject): void {
-    super.onAppendReject(from, { ...reject, previousIndex: LONG_AGO });
+    super.onAppendReject(from, { ...reject, previousIndex: OUTDATED_INDEX });
   }
 }
 

@@ -9,10 +9,8 @@ import { raftProgram, StoreNode } from '../node.ts';
 
 class NoDedup extends StoreNode {
   protected override applyCommand(index: number, command: Command | null): Outcome {
-    return super.applyCommand(
-      index,
-      command === null || command.f === 'open-session' ? command : { ...command, once: null },
-    );
+    const hasSession = command !== null && command.f !== 'open-session';
+    return super.applyCommand(index, hasSession ? { ...command, once: null } : command);
   }
 }
 

@@ -10,11 +10,8 @@ import { fits, VALUE_BYTES_MAX } from '../../lib/sizes.ts';
 import { nonJsonPart } from '../../lib/user-values.ts';
 import { FAILED, type Machine } from './machine.ts';
 
-/**
- * The most calls that one client has under way. Thousands would time out, be repeated, and expire each other's
- * sessions.
- */
-const CALLS_MAX = 64;
+/** With thousands of concurrent calls, each would time out, be retried, and expire the sessions of the others. */
+const CONCURRENT_CALLS_MAX = 64;
 
 /** Converts the functions of a state machine into the asynchronous functions of its client. */
 type Remote<Functions> = {
@@ -57,9 +54,9 @@ export class GroupCalls {
   readonly #leader: LeaderSearch;
   readonly #timeoutMs: number;
   /** A session has one command under way at a time, so concurrent commands each take their own. */
-  readonly #idle: Session[] = [];
-  /** Each call waits for the last one in its lane. */
-  readonly #lanes = Array.from({ length: CALLS_MAX }, (): Promise<unknown> => Promise.resolve());
+  readonly #idleSessions: Session[] = [];
+  /** Calls are spread over these queues in turn. Each promise settles when its queue's last call has ended. */
+  readonly #queues = Array.from({ length: CONCURRENT_CALLS_MAX }, (): Promise<unknown> => Promise.resolve());
   #calls = 0;
 
   constructor(context: ClientContext, timeoutMs: number) {
@@ -71,34 +68,39 @@ export class GroupCalls {
   async call(f: string, input: Input, isCommand: boolean): Promise<Json> {
     const flaw = nonJsonPart(input);
     if (flaw !== undefined) throw new UsageError(`the arguments of ${f} must be JSON, but contain ${flaw}`);
-    // The client port refuses a huge body without "bad-request", so the search would send it again and again.
+    // The client port rejects a huge body without "bad-request", so `LeaderSearch` would retry it until the deadline.
     for (const [field, part] of Object.entries(input))
       if (!fits(part)) throw malformed(field, `must have at most ${VALUE_BYTES_MAX} bytes as JSON`);
     const deadline = this.#context.now() + this.#timeoutMs;
     // The caller may change its value while the call waits or is repeated.
     const copy = received(input) as Input;
-    const lane = this.#calls++ % CALLS_MAX;
-    const result = this.#lanes[lane].then(() => this.#send(f, copy, isCommand, deadline));
-    this.#lanes[lane] = result.catch(() => undefined);
+    const queue = this.#calls++ % CONCURRENT_CALLS_MAX;
+    const result = this.#queues[queue].then(() => this.#send(f, copy, isCommand, deadline));
+    this.#queues[queue] = result.catch(() => undefined);
     return result;
   }
 
   async #send(f: string, input: Input, isCommand: boolean, deadline: number): Promise<Json> {
+    // Only a command whose session has expired goes round this loop again, with another session.
     for (;;) {
-      const once = isCommand ? (this.#idle.pop() ?? (await this.#open(deadline))) : undefined;
-      const attempts = await this.#leader.request(f, { ...input, ...once }, deadline);
+      const session = isCommand
+        ? (this.#idleSessions.pop() ?? (await this.#openSession(deadline)))
+        : undefined;
+      const attempts = await this.#leader.request(f, { ...input, ...session }, deadline);
       const error = attempts.kind === 'none' ? attempts.error : attempts.body['error'];
       const isExpired = error === 'session-expired';
-      if (once !== undefined && !isExpired) this.#idle.push({ ...once, sequence: once.sequence + 1 });
+      if (session !== undefined && !isExpired)
+        this.#idleSessions.push({ ...session, sequence: session.sequence + 1 });
       if (attempts.kind === 'answer' && typeof error !== 'string') return attempts.body['value'];
-      const why = error as string;
-      if (isCommand && attempts.uncertain && (isExpired || attempts.kind === 'none'))
-        throw new Error(`${f} may or may not take effect: ${why}`);
-      if (!isExpired || !isCommand) throw why.startsWith(FAILED) ? new Error(why) : new Refusal(why);
+      const message = error as string;
+      const isOutcomeUnknown = isCommand && attempts.uncertain && (isExpired || attempts.kind === 'none');
+      if (isOutcomeUnknown) throw new Error(`${f} may or may not take effect: ${message}`);
+      if (isExpired && isCommand) continue;
+      throw message.startsWith(FAILED) ? new Error(message) : new Refusal(message);
     }
   }
 
-  async #open(deadline: number): Promise<Session> {
+  async #openSession(deadline: number): Promise<Session> {
     const attempts = await this.#leader.request('open-session', {}, deadline);
     if (attempts.kind === 'none') throw new Refusal(`no Raft leader responded: ${attempts.error}`);
     return { session: attempts.body['value'], sequence: 1 };

@@ -23,20 +23,20 @@ export interface Machine<State = unknown> {
   readonly queries?: Readonly<Record<string, MachineFunction<State>>>;
 }
 
-/** Begins the error of a function that has a bug. Unlike a refusal, it may have changed the state. */
+/** The prefix of the error from a function that has a bug. Unlike a refusal, it may have changed the state. */
 export const FAILED = 'function-failed';
 
 /** The requests that every group serves. `then` would make a client look like a promise. */
-const TAKEN = ['open-session', 'members', 'transfer', 'then'];
+const RESERVED_NAMES = ['open-session', 'members', 'transfer', 'then'];
 
-/** The most characters of an error. Sessions keep it, and it must fit into a response. */
+/** An error is cut to this length, because sessions keep it and it must fit into a response. */
 const ERROR_LENGTH_MAX = 65_536;
 
 /** Throws a UsageError that names the first mistake. */
 export function requireMachine<State>({ initial, commands, queries = {} }: Machine<State>): void {
   const flaw = nonJsonPart(initial);
   if (flaw !== undefined) throw new UsageError(`raftNode: "initial" must be JSON, but contains ${flaw}`);
-  const names = [...TAKEN];
+  const names = [...RESERVED_NAMES];
   for (const [name, run] of [commands, queries].flatMap(Object.entries<unknown>)) {
     if (typeof run !== 'function')
       throw new UsageError(`raftNode: "${name}" is not a function; every command and query must be one`);
@@ -80,7 +80,7 @@ export class MachineService<State> implements Service {
     } catch (error) {
       const message = shortened(messageOf(error), ERROR_LENGTH_MAX);
       if (!(error instanceof Refusal)) return failed(`threw: ${message}`);
-      // The bare words would make the client open one session after another.
+      // Without a prefix, the client would take this message for the real error and keep opening sessions.
       const prefix = message === 'session-expired' ? `${f} refused: ` : '';
       return { ok: false, error: prefix + message };
     }

@@ -23,7 +23,7 @@ export function raftNode<State>(machine: Machine<State>): NodeProgram {
       return new SessionMachine(this.options.maxSessions, new MachineService(machine));
     }
 
-    /** The log rebuilds any state. A node that ended here would apply the same log at each start, and end again. */
+    /** Logs the error and keeps the log. A node that crashed here would apply the same log and crash at each start. */
     protected override saveMachine(): string | undefined {
       if (this.applied.index < this.#retryIndex) return undefined;
       try {

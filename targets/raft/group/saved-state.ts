@@ -1,22 +1,23 @@
 /**
- * A user's state as JSON, without loss. Commands are acknowledged long before a snapshot looks at the state, so it is
- * too late to refuse what they stored. And a node that starts from the snapshot must not differ from one that applied
- * the log, as it would if NaN became null, or one object in two places became two.
+ * Saves a user's state as JSON, without loss. A node that starts from a snapshot must not differ from one that applied
+ * the log, as it would if NaN became null, or one shared object became two. Rejecting such a state is not possible,
+ * because its commands were acknowledged long before the snapshot.
  *
- * A state that JSON preserves is saved as it is. Any other becomes a flat table of objects that refer to each other by
- * their rows, so that neither cycles nor depth are a problem.
+ * A state that JSON preserves is saved as it is. Any other becomes a flat table with a row for each object. Objects
+ * refer to each other by row number, so neither cycles nor depth are a problem.
  */
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 
 /** The only field of a saved table. */
 const TABLE = 'splitbrain:objects';
-/** `JSON.stringify` is recursive. */
+/** A deeper state is saved as a table, because `JSON.stringify` could overflow the stack. */
 const DEPTH_MAX = 512;
 
 type Scalar = null | boolean | number | string;
 type Cell = Scalar | ['undefined'] | ['number' | 'bigint', string] | ['row', number];
 type Row = [kind: string, entries: [Cell, Cell][]];
 
+/** How to take one kind of object apart into keys and values, and how to rebuild it. */
 interface Kind<T extends object = object> {
   create(): T;
   list(object: T): Iterable<readonly [unknown, unknown]>;
@@ -71,8 +72,9 @@ export function saveState(state: unknown): Json {
     if (typeof value === 'bigint') return ['bigint', String(value)];
     let row = rows.get(value);
     if (row === undefined) {
-      const code = describeCode(value);
-      if (code !== undefined) throw new Error(`it holds ${code}${isScalar(key) ? ` in "${key}"` : ''}`);
+      const unsupported = describeUnsupported(value);
+      const place = isScalar(key) ? ` in "${key}"` : '';
+      if (unsupported !== undefined) throw new Error(`it holds ${unsupported}${place}`);
       row = objects.push(value) - 1;
       rows.set(value, row);
     }
@@ -82,10 +84,8 @@ export function saveState(state: unknown): Json {
   // The loop also visits the objects that `encode` adds.
   for (const object of objects) {
     const kind = KIND_NAMES.get(Object.getPrototypeOf(object)) as string;
-    table.push([
-      kind,
-      Array.from(KINDS[kind].list(object), ([key, value]) => [encode(key, key), encode(value, key)]),
-    ]);
+    const entries = KINDS[kind].list(object);
+    table.push([kind, Array.from(entries, ([key, value]) => [encode(key, key), encode(value, key)])]);
   }
   return { [TABLE]: table };
 }
@@ -115,7 +115,7 @@ function isScalar(value: unknown): value is Scalar {
 
 function isJsonTree(value: unknown, seen: Set<object>, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return isScalar(value);
-  if (depth === DEPTH_MAX || seen.has(value) || describeCode(value) !== undefined) return false;
+  if (depth === DEPTH_MAX || seen.has(value) || describeUnsupported(value) !== undefined) return false;
   seen.add(value);
   const parts = Object.values(value);
   const isPlain = Array.isArray(value)
@@ -124,8 +124,8 @@ function isJsonTree(value: unknown, seen: Set<object>, depth: number): boolean {
   return isPlain && parts.every((part) => isJsonTree(part, seen, depth + 1));
 }
 
-/** Why no row can hold this value, whatever its fields hold. Undefined if one can. */
-function describeCode(value: unknown): string | undefined {
+/** Describes a value that no row can hold. It does not look at the values of fields. */
+function describeUnsupported(value: unknown): string | undefined {
   if (typeof value !== 'object' || value === null) return `a ${typeof value}`;
   if (!KIND_NAMES.has(Object.getPrototypeOf(value))) return `an instance of ${value.constructor.name}`;
   if (Array.isArray(value)) return undefined;

@@ -24,7 +24,7 @@ export interface BackgroundJobsOptions {
 
 /** Queues commonly hold a dead worker's lock for 30 s, and look for such jobs as often. */
 const REDELIVERY_MS = 90_000;
-/** The run waits for every job, so they must not come faster than a slow queue works. */
+/** The run waits for every job, so jobs must not be enqueued faster than a slow queue runs them. */
 const GAP_MS = 40;
 
 const operations = {
@@ -33,6 +33,8 @@ const operations = {
     value: is.number,
   },
 };
+
+const enqueueJobs = fromFunction((index) => ({ f: 'enqueue', value: index + 1 }));
 
 function createWorkload(
   options: BackgroundJobsOptions,
@@ -47,11 +49,7 @@ function createWorkload(
     name: 'background-jobs',
     summary: `enqueue jobs for an application's workers; each job must run ${delivery.replaceAll('-', ' ')}`,
     operations,
-    generator: () =>
-      delay(
-        GAP_MS,
-        fromFunction((index) => ({ f: 'enqueue', value: index + 1 })),
-      ),
+    generator: () => delay(GAP_MS, enqueueJobs),
     background: {
       recurring: standby ? {} : { [RAN]: 'ran no job' },
       backlog: {

@@ -54,21 +54,21 @@ export interface PubSubOptions extends DeviceOptions {
 
 /** A back-off that doubles, as PouchDB's does, can last as long as the faults before it. TCP's lasts up to 120 s. */
 const SETTLE_MS = 240_000;
-/** A run lasts minutes, and each read returns all that was written. */
+/** The rate is low because a run lasts minutes, and each read returns everything that was written. */
 const RATE = 3;
 const WRITES_PER_READ = 4;
-const SHARED = {
+const DEVICE_OPTIONS = {
   survivesRestart: [true, false],
   survivesServerRestart: [true, false],
   settleMs: 'ms',
   watchMs: 'ms',
 } as const;
 
-const OF_CONVERGENCE = {
+const CONVERGENCE_OPERATIONS = {
   add: { does: "{ value } adds the number to the device's state", value: is.number },
   read: { does: "returns the numbers in the device's state", returns: is.list(is.number) },
 };
-const OF_PUB_SUB = {
+const PUB_SUB_OPERATIONS = {
   publish: { does: '{ value } sends the number to all devices', value: is.number },
   received: {
     does: 'returns the numbers that the device has received, in order',
@@ -76,7 +76,7 @@ const OF_PUB_SUB = {
   },
 };
 
-const numbered = (f: string) => (): Generator => fromFunction((index) => ({ f, value: index + 1 }));
+const numberedWrites = (f: string) => (): Generator => fromFunction((index) => ({ f, value: index + 1 }));
 
 function createParts(
   rules: DeviceRules,
@@ -101,10 +101,10 @@ function createParts(
 
 function createConvergence(
   options: DeviceOptions & { readonly edits?: never },
-): TypedWorkload<'convergence', typeof OF_CONVERGENCE, 'devices-converge'>;
+): TypedWorkload<'convergence', typeof CONVERGENCE_OPERATIONS, 'devices-converge'>;
 function createConvergence(options: ConvergenceOptions): Workload;
 function createConvergence(options: ConvergenceOptions): Workload {
-  requireOptions('convergence', options, { ...SHARED, edits: 'any' });
+  requireOptions('convergence', options, { ...DEVICE_OPTIONS, edits: 'any' });
   const { edits, survivesRestart = false } = options;
   const rules = edits === undefined ? convergenceRules(survivesRestart) : ownEditRules;
   const shared = {
@@ -115,24 +115,26 @@ function createConvergence(options: ConvergenceOptions): Workload {
   if (edits === undefined)
     return defineWorkload({
       ...shared,
-      operations: OF_CONVERGENCE,
-      ...createParts(rules, numbered('add'), options),
+      operations: CONVERGENCE_OPERATIONS,
+      ...createParts(rules, numberedWrites('add'), options),
     });
   const where = 'options of the workload convergence: edits';
   requireArbitraries(where, edits);
   if (rules.read in edits)
     throw new UsageError(`${where}: ${rules.read}: this name is taken; choose another one`);
-  const own = randomOperations(edits);
+  const customEdits = randomOperations(edits);
   return {
     ...shared,
-    operations: { ...own.operations, read: "returns the device's state as JSON" },
-    ...createParts(rules, (given) => own.generator(given), options),
+    operations: { ...customEdits.operations, read: "returns the device's state as JSON" },
+    ...createParts(rules, (given) => customEdits.generator(given), options),
   };
 }
 
-function createPubSub(options: PubSubOptions): TypedWorkload<'pub-sub', typeof OF_PUB_SUB, 'pub-sub'> {
+function createPubSub(
+  options: PubSubOptions,
+): TypedWorkload<'pub-sub', typeof PUB_SUB_OPERATIONS, 'pub-sub'> {
   requireOptions('pub-sub', options, {
-    ...SHARED,
+    ...DEVICE_OPTIONS,
     delivery: ['at-least-once', 'at-most-once', 'exactly-once'],
     order: ['none', 'per-publisher', 'total'],
   });
@@ -141,8 +143,8 @@ function createPubSub(options: PubSubOptions): TypedWorkload<'pub-sub', typeof O
   return defineWorkload({
     name: 'pub-sub',
     summary: `publish on devices that go offline; each device must get every message ${delivery.replaceAll('-', ' ')}`,
-    operations: OF_PUB_SUB,
-    ...createParts(rules, numbered('publish'), options),
+    operations: PUB_SUB_OPERATIONS,
+    ...createParts(rules, numberedWrites('publish'), options),
     checkers: [deviceChecker('pub-sub', rules)],
   });
 }

@@ -1,7 +1,7 @@
 /**
  * Locks and elections that renew themselves. Each instance competes for a few locks all the time, and holds one for a
- * while when it gets it. A holder never pretends to die, as in `outsideLock`: its library would go on renewing. It dies
- * when the nemesis kills its process.
+ * while when it gets it. Unlike in `outsideLock`, a holder never pretends to die, because its library would go on
+ * renewing. It dies only when the nemesis kills its process.
  */
 import { oneHolder as checker } from '../../../checkers/application/one-holder.ts';
 import { delay, fromFunction } from '../../../harness/generator/index.ts';
@@ -20,7 +20,7 @@ export interface OneHolderOptions {
   readonly strict?: boolean;
 }
 
-/** With several locks, a fault meets a holder, the next in line and later ones all at once. */
+/** With several locks, one fault hits an instance as the holder of some locks and as a waiter for others. */
 const LOCKS = 10;
 /** Short holds give many handovers. Long ones outlast a lease of a few seconds, so that the library must renew it. */
 const HOLD_MS = { short: [50, 500], long: [3000, 6000] } as const;

@@ -17,12 +17,13 @@ const load = (name: string): unknown =>
 export function requireArbitraries(where: string, arbitraries: object): void {
   const entries = Object.entries<{ generate?: unknown } | undefined>({ ...arbitraries });
   // The user's copy of fast-check may be another major version, so neither its type nor `instanceof` would do.
-  const wrong = entries.find(([, arbitrary]) => typeof arbitrary?.generate !== 'function');
-  if (entries.length === 0 || wrong !== undefined)
-    throw new UsageError(
-      `${where}: ${wrong ? `${wrong[0]}: ` : ''}expected an arbitrary of fast-check for each operation, ` +
-        'such as { buy: fc.integer({ min: 1, max: 3 }) }',
-    );
+  const invalid = entries.find(([, arbitrary]) => typeof arbitrary?.generate !== 'function');
+  if (entries.length > 0 && invalid === undefined) return;
+  const place = invalid === undefined ? where : `${where}: ${invalid[0]}`;
+  throw new UsageError(
+    `${place}: expected an arbitrary of fast-check for each operation, ` +
+      'such as { buy: fc.integer({ min: 1, max: 3 }) }',
+  );
 }
 
 /**

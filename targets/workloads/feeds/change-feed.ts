@@ -1,7 +1,8 @@
 /**
  * The workload `feed`, for the watches and change streams of an external system. Most clients write. The others only
- * subscribe, because a failed write would move them to another node. The traffic changes every few seconds: a flood
- * leaves a cut-off node far behind, large values fill buffers, and only in a lull does a compaction reach the end.
+ * subscribe, because a failed write would move them to another node. The traffic changes every few seconds, since each
+ * kind tests something else: a flood leaves a partitioned node far behind, large values fill buffers, and slow traffic
+ * lets a compaction reach the newest change.
  */
 import { feedOrder } from '../../../checkers/feeds/change-feed.ts';
 import { FINAL } from '../../../checkers/messages/verdict.ts';
@@ -41,7 +42,9 @@ const OPERATIONS = {
 };
 
 /** `removes` and `compacts` are shares of the writers' operations, and `gapMs` is the mean time between two. */
-const FLOOD = { keys: 32, bytes: 0, removes: 0.1, compacts: 0, gapMs: 0 };
+type Traffic = Readonly<Record<'keys' | 'bytes' | 'removes' | 'compacts' | 'gapMs', number>>;
+
+const FLOOD: Traffic = { keys: 32, bytes: 0, removes: 0.1, compacts: 0, gapMs: 0 };
 const TRAFFIC = [
   FLOOD,
   FLOOD,
@@ -50,18 +53,18 @@ const TRAFFIC = [
   { keys: 8, bytes: 16_384, removes: 0.3, compacts: 0.02, gapMs: 1 },
   { keys: 2, bytes: 0, removes: 0.4, compacts: 0.25, gapMs: 30 },
 ];
-const TRAFFIC_MS = 1500;
+const PERIOD_MS = 1500;
 /** The share of runs in which compactions do not wait for a subscriber that is cut off. */
 const OVERTAKING_SHARE = 0.15;
-/** Two for each of three nodes. */
+/** This gives each of three nodes two subscribing clients. */
 const SUBSCRIBING_CLIENTS_MAX = 6;
 const POLL_GAP_MS = 25;
 /** Final polls for each subscription. It may have to end, start anew on another node, and catch up. */
 const FINAL_POLLS = 4;
 
-const findPeriod = (timeNs: number): number => Math.floor(timeNs / NANOS_PER_MS / TRAFFIC_MS);
+const findPeriod = (timeNs: number): number => Math.floor(timeNs / NANOS_PER_MS / PERIOD_MS);
 
-function pickWrite(id: number, traffic: typeof FLOOD, style: CompactionStyle, random: Random): Invocation {
+function pickWrite(id: number, traffic: Traffic, style: CompactionStyle, random: Random): Invocation {
   const draw = random.next();
   if (draw < traffic.compacts)
     return { f: 'compact', key: FEED, value: { back: random.pick([0, 0, random.int(50)]), ...style } };
@@ -71,28 +74,28 @@ function pickWrite(id: number, traffic: typeof FLOOD, style: CompactionStyle, ra
 }
 
 /**
- * Goes round the kinds of traffic in a random order, so that a short run has them all. While a subscriber is cut off,
- * the slow kinds give way to a flood: the further its node falls behind, the rarer the code with which it catches up.
+ * Cycles through the kinds of traffic in a random order, so that a short run has them all. When a subscriber is cut
+ * off, the rest of the period is a flood. A node that is far behind catches up through code that rarely runs.
  */
 function generateWrites(protocol: FeedProtocol<never>, isReal: boolean): Generator {
+  const restrict = (traffic: Traffic): Traffic => ({
+    ...traffic,
+    removes: protocol.delete ? traffic.removes : 0,
+    compacts: protocol.compact ? traffic.compacts : 0,
+  });
   return defer((first) => {
     const style = { overtakes: first.random.chance(OVERTAKING_SHARE), ...(isReal && { isVisited: true }) };
-    const [flood, ...round] = [FLOOD, ...first.random.shuffle(TRAFFIC)].map((traffic) => ({
-      ...traffic,
-      removes: protocol.delete ? traffic.removes : 0,
-      compacts: protocol.compact ? traffic.compacts : 0,
-    }));
-    const startAt = (id: number, dueNs: number, flooded?: number): Generator => ({
+    const flood = restrict(FLOOD);
+    const kinds = first.random.shuffle(TRAFFIC).map(restrict);
+    const startAt = (id: number, dueNs: number, floodedPeriod?: number): Generator => ({
       next({ time: nowNs, free, random }) {
         if (free.length === 0) return 'pending';
         const time = Math.max(nowNs, dueNs);
-        const traffic = findPeriod(time) === flooded ? flood : round[findPeriod(time) % round.length];
+        const period = findPeriod(time);
+        const traffic = period === floodedPeriod ? flood : kinds[period % kinds.length];
         const { f, key = FEED, value } = pickWrite(id, traffic, style, random);
-        const next = startAt(
-          id + 1,
-          time + Math.round(random.exponential(traffic.gapMs) * NANOS_PER_MS),
-          flooded,
-        );
+        const gapNs = Math.round(random.exponential(traffic.gapMs) * NANOS_PER_MS);
+        const next = startAt(id + 1, time + gapNs, floodedPeriod);
         return { operation: { f, key, value, time, thread: random.pick(free) }, next };
       },
       update(_, { error, time }) {
@@ -110,8 +113,8 @@ function planLongSubscription(random: Random): SubscriptionPlan {
 }
 
 /**
- * Tries a starting point: in the past, or at or before the compaction point. Some come as a crowd. Mostly it plans
- * none, because each subscriber slows the writes.
+ * Tests a starting point in the past, or at or before the compaction point. It usually returns null, which means no
+ * subscription, because each subscriber slows the writes.
  */
 function planShortSubscription(
   random: Random,
@@ -142,7 +145,7 @@ function divideClients(concurrency: number, polls: Generator, writes: Generator)
   return reserve([[Math.min(SUBSCRIBING_CLIENTS_MAX, Math.round(concurrency / 3)), polls]], writes);
 }
 
-/** One successful write. The phases have the odd and the even negative ids. */
+/** One successful write. Progress writes have the odd negative ids, and final writes the even ones. */
 const writeOnce = (firstId: -1 | -2): Generator =>
   retried(
     fromFunction((index) => ({ f: 'upsert', key: `${FEED}0`, value: { id: firstId - 2 * index, bytes: 0 } })),
@@ -178,7 +181,7 @@ export function changeFeed<Connection = unknown>(protocol: FeedProtocol<Connecti
     generator: ({ concurrency, isReal = false }) =>
       divideClients(concurrency, polls, generateWrites(protocol, isReal)),
     progressGenerator: () => writeOnce(-1),
-    // The last write turns any missing event into a gap.
+    // After a last write, any missing event shows as a gap.
     finalGenerator: ({ concurrency }) =>
       phases(writeOnce(-2), divideClients(concurrency, finalPolls, nothing)),
     finalLimitMs: FINAL_MS,

@@ -1,8 +1,7 @@
 /**
- * The operations of the workload `feed`, made from a target's protocol. The clients of a run share the positions that
- * they have learnt, so a subscriber often asks one node for a position that only another has reached.
+ * The client of the workload `feed`, built on a target's protocol. The clients of a run share the positions that they
+ * have seen, so a subscriber often asks one node for a position that only another node has reached.
  */
-import { getOrInsert } from '../../../harness/base/collections.ts';
 import type { Polled } from '../../../checkers/feeds/change-feed.ts';
 import type { RecordedEvent } from '../../../checkers/feeds/changes.ts';
 import { FINAL } from '../../../checkers/messages/verdict.ts';
@@ -12,18 +11,17 @@ import type { Call, Perform } from '../../../harness/external/clients/client.ts'
 import type { FeedEvent, FeedProtocol } from './protocol.ts';
 import { Subscription, type SubscriptionPlan } from './subscription.ts';
 
-/** Begins the key of every operation. */
 export const FEED = 'feed/';
-/** A subscriber that lacks a write and gets no event for this long is behind, and then cut off. */
+/** A subscriber that awaits a write and gets no event counts as behind after the first time, then as cut off. */
 const BEHIND_MS = 150;
 const CUT_OFF_MS = 1500;
 export const CUT_OFF = 'a subscriber is cut off';
-/** Limits on the writes that a subscription replays, and on the subscribers that each get a copy of them. */
 const REPLAYED_MAX = 500;
-const COPIES_MAX = 2;
+/** The largest crowd for a subscription that the system will serve, because each subscriber gets every event. */
+const SERVED_SUBSCRIBERS_MAX = 2;
 const FINAL_PLAN: SubscriptionPlan = { start: 'latest', back: 0, subscribers: 1, lagMs: 0, lastsMs: 0 };
-const VISIT_PLAN: SubscriptionPlan = { ...FINAL_PLAN, start: 'compaction' };
-/** The share of its timeout for which a final poll waits, and the time between its looks. */
+const COMPACTION_POINT_PLAN: SubscriptionPlan = { ...FINAL_PLAN, start: 'compaction' };
+/** A final poll waits for this share of its timeout, and checks for events every `stepMs`. */
 const FINAL_WAIT = { share: 0.75, stepMs: 10 };
 
 export type CompactionStyle = {
@@ -34,6 +32,8 @@ export type CompactionStyle = {
 };
 
 type Compaction = CompactionStyle & { readonly back: number };
+/** A poll has the plan for its key's next subscription, or null to start none, or is one of the final polls. */
+type PollValue = SubscriptionPlan | typeof FINAL | null;
 
 /** The client functions `upsert`, `remove`, `compact` and `poll` of the workload that `changeFeed` creates. */
 export type FeedClient<Connection> = Readonly<
@@ -75,18 +75,18 @@ async function* recordEvents(events: AsyncIterable<FeedEvent>, feed: string): As
   }
 }
 
-/** The feed of one run. */
 class Feed<Connection> {
   readonly #protocol: FeedProtocol<Connection>;
   /** Positions of acknowledged writes, ascending. */
   readonly #written: number[] = [];
   /** By the key of their polls. */
   readonly #subscriptions = new Map<string, Subscription>();
-  /** The place in `#written` of the latest compaction, whatever its outcome. */
-  #compacted = 0;
-  #needsVisit = false;
+  /** The index in `#written` of the latest compaction, whatever its outcome. */
+  #compactedIndex = 0;
+  #isCompactionPointUntested = false;
+  /** The newest position that any subscriber has received. */
   #delivered = -Infinity;
-  #opened = 0;
+  #nextSubscriptionId = 0;
   /** If positions went back, the run has failed, and final polls would wait in vain. */
   #wentBack = false;
 
@@ -108,68 +108,72 @@ class Feed<Connection> {
   }
 
   async compact(call: Call<Compaction, Connection>): Promise<number> {
-    const place = this.#written.length - 1 - call.value.back;
-    if (place <= this.#compacted) throw new Refusal('nothing new to compact');
-    // A compaction ends the subscriptions of a node that is cut off, so its catching up would go untested.
-    const waits = [...this.#subscriptions.values()].map((each) => measureWaitMs(each, call.now()));
+    const index = this.#written.length - 1 - call.value.back;
+    if (index <= this.#compactedIndex) throw new Refusal('nothing new to compact');
+    // A compaction ends the subscriptions of a lagging node, which would leave its code for catching up untested.
+    const waits = [...this.#subscriptions.values()].map((subscription) =>
+      measureWaitMs(subscription, call.now()),
+    );
     const waitMs = call.value.overtakes ? 0 : Math.max(...waits);
     if (waitMs > BEHIND_MS) throw new Refusal(waitMs > CUT_OFF_MS ? CUT_OFF : 'a subscriber is behind');
-    this.#compacted = place;
-    const position = this.#written[place];
+    this.#compactedIndex = index;
+    const position = this.#written[index];
     await this.#protocol.compact?.({ ...withFeed(call), position });
-    this.#needsVisit = call.value.isVisited === true;
+    this.#isCompactionPointUntested = call.value.isVisited === true;
     return position;
   }
 
-  /** Returns null if the key has no subscription. The first needs a write, which tells a position to start from. */
-  async poll(call: Call<SubscriptionPlan | typeof FINAL | null, Connection>): Promise<Polled | null> {
+  /** Returns null if the key has no subscription. None starts before the first write, whose position it needs. */
+  async poll(call: Call<PollValue, Connection>): Promise<Polled | null> {
     if (this.#written.length === 0) return null;
-    const { key, value } = call;
-    const subscription = this.#subscriptions.get(key) ?? this.#subscribeAsPlanned(call);
+    const subscription = this.#subscriptions.get(call.key) ?? this.#subscribeAsPlanned(call);
     if (subscription === null) return null;
     const { id, from, plan } = subscription;
-    if (value === FINAL || call.now() >= subscription.openedMs + plan.lagMs) subscription.endLag();
-    const waits = value === FINAL && plan.subscribers === 1 && !this.#wentBack;
-    const events = waits ? await this.#drain(subscription, call) : subscription.take();
+    const isFinal = call.value === FINAL;
+    if (isFinal || call.now() >= subscription.openedMs + plan.lagMs) subscription.endLag();
+    const drains = isFinal && plan.subscribers === 1 && !this.#wentBack;
+    const events = drains ? await this.#drain(subscription, call) : subscription.take();
     if (events.length > 0) {
       this.#delivered = Math.max(this.#delivered, subscription.reached);
       subscription.heardMs = call.now();
     }
-    if (value === FINAL ? !waits : this.#advance(subscription, call.now())) subscription.close();
-    // An error waits for the next poll, so that the events before it are recorded.
-    if (!subscription.isOpen && (subscription.failure === undefined || events.length === 0)) {
-      this.#subscriptions.delete(key);
-      const { failure } = subscription;
-      // After an error the client goes to another node at once. The few final polls would not outlast refusals.
-      if (value === FINAL && failure?.error instanceof Refusal)
-        throw new Error(failure.error.message, { cause: failure.error });
-      if (failure) throw failure.error;
-    }
+    const leaves = isFinal ? !drains : this.#advance(subscription, call.now()) === 'leave';
+    if (leaves) subscription.close();
+    // An error is held back until the next poll, so that the events before it are recorded.
+    const holdsBackError = subscription.failure !== undefined && events.length > 0;
+    if (!subscription.isOpen && !holdsBackError) this.#remove(call.key, subscription, isFinal);
     return { subscription: id, from, events };
   }
 
-  #findStart({ start, back }: SubscriptionPlan): number {
-    if (start === 'resume') return Math.max(this.#written[this.#compacted], this.#delivered + 1);
-    const last = this.#written.length - 1;
-    const place = Math.max(0, (start === 'latest' ? last : this.#compacted) - back);
-    return this.#written[place >= this.#compacted && last - place > REPLAYED_MAX ? last : place];
+  #remove(key: string, { failure }: Subscription, isFinal: boolean): void {
+    this.#subscriptions.delete(key);
+    if (failure === undefined) return;
+    const { error } = failure;
+    // Unlike a refusal, a plain error moves the client to another node at once. There are only a few final polls.
+    throw isFinal && error instanceof Refusal ? new Error(error.message, { cause: error }) : error;
   }
 
-  #subscribeAsPlanned(call: Call<SubscriptionPlan | typeof FINAL | null, Connection>): Subscription | null {
+  #findStart({ start, back }: SubscriptionPlan): number {
+    if (start === 'resume') return Math.max(this.#written[this.#compactedIndex], this.#delivered + 1);
+    const last = this.#written.length - 1;
+    const index = Math.max(0, (start === 'latest' ? last : this.#compactedIndex) - back);
+    const replaysTooMuch = index >= this.#compactedIndex && last - index > REPLAYED_MAX;
+    return this.#written[replaysTooMuch ? last : index];
+  }
+
+  #subscribeAsPlanned(call: Call<PollValue, Connection>): Subscription | null {
     if (call.value !== null) return this.#subscribe(call, call.value === FINAL ? FINAL_PLAN : call.value);
-    if (!this.#needsVisit) return null;
-    this.#needsVisit = false;
-    return this.#subscribe(call, VISIT_PLAN);
+    if (!this.#isCompactionPointUntested) return null;
+    this.#isCompactionPointUntested = false;
+    return this.#subscribe(call, COMPACTION_POINT_PLAN);
   }
 
   #subscribe(call: Call<unknown, Connection>, plan: SubscriptionPlan): Subscription {
     const from = this.#findStart(plan);
-    // A crowd is cheap only where the system should turn it away, as it does with clients that return after an outage.
-    const subscribers = Math.min(
-      plan.subscribers,
-      from < this.#written[this.#compacted] ? Infinity : COPIES_MAX,
-    );
-    const subscription = new Subscription(this.#opened++, from, plan, call.now());
+    // A whole crowd is affordable only at a compacted position, where the system should reject it.
+    const isCompacted = from < this.#written[this.#compactedIndex];
+    const subscribers = isCompacted ? plan.subscribers : Math.min(plan.subscribers, SERVED_SUBSCRIBERS_MAX);
+    const subscription = new Subscription(this.#nextSubscriptionId++, from, plan, call.now());
     this.#subscriptions.set(call.key, subscription);
     const request = { ...withFeed(call), from, subscribers };
     void subscription.read(
@@ -179,24 +183,20 @@ class Feed<Connection> {
     return subscription;
   }
 
-  /**
-   * Notes the next write that the subscriber must get, and returns whether it leaves. A single subscriber leaves only
-   * when it has just caught up, or a feed could lose the last events of every subscription unnoticed.
-   * The subscriber also waits for a new event, so that it is still connected when a fault that blocks writes ends.
-   */
-  #advance(subscription: Subscription, nowMs: number): boolean {
+  /** Once the subscriber has its awaited write, makes it await the newest one, and decides whether it leaves. */
+  #advance(subscription: Subscription, nowMs: number): 'stay' | 'leave' {
     const { plan, awaited, reached, openedMs, heardMs } = subscription;
     const endMs = openedMs + plan.lagMs + plan.lastsMs;
-    // A server needs a while to take in a crowd, and one that leaves before any event has tested nothing.
-    if (plan.subscribers > 1) return nowMs >= endMs && heardMs > 0;
-    if (awaited !== undefined && reached < awaited.position) return false;
+    // A server needs a while to register a crowd, and a crowd that leaves before any event has tested nothing.
+    if (plan.subscribers > 1) return nowMs >= endMs && heardMs > 0 ? 'leave' : 'stay';
+    if (awaited !== undefined && reached < awaited.position) return 'stay';
     subscription.awaited = { position: this.#newest, sinceMs: nowMs };
-    return (
-      awaited !== undefined &&
-      awaited.sinceMs >= endMs &&
-      heardMs > awaited.sinceMs &&
-      reached >= subscription.from
-    );
+    if (awaited === undefined) return 'stay';
+    // A subscriber leaves only when it has caught up, or a feed could drop the last events of each one unnoticed.
+    const hasCaughtUpAfterEnd = awaited.sinceMs >= endMs && reached >= subscription.from;
+    // Waiting for a new event keeps it connected until a fault that blocks writes has ended.
+    const hasNewEvent = heardMs > awaited.sinceMs;
+    return hasCaughtUpAfterEnd && hasNewEvent ? 'leave' : 'stay';
   }
 
   async #drain(subscription: Subscription, call: Call<unknown>): Promise<RecordedEvent[]> {
@@ -210,7 +210,7 @@ class Feed<Connection> {
   }
 }
 
-/** How long a subscriber that lacks a write has got nothing. One that is only slow must not prevent compactions. */
+/** How long a subscriber that awaits a write has had no event. One that is only slow must not prevent compactions. */
 function measureWaitMs({ isOpen, plan, awaited, reached, heardMs }: Subscription, nowMs: number): number {
   const isWaiting = isOpen && plan.lagMs === 0 && awaited !== undefined && reached < awaited.position;
   return isWaiting ? nowMs - Math.max(awaited.sinceMs, heardMs) : 0;
@@ -219,7 +219,7 @@ function measureWaitMs({ isOpen, plan, awaited, reached, heardMs }: Subscription
 export function createFeedClient<Connection>(protocol: FeedProtocol<Connection>): FeedClient<Connection> {
   const feeds = new WeakMap<object, Feed<Connection>>();
   const findFeed = ({ run }: Call<unknown>): Feed<Connection> =>
-    getOrInsert(feeds, run, () => new Feed(protocol));
+    feeds.getOrInsertComputed(run, () => new Feed(protocol));
   return {
     upsert: (call: Call<{ id: number; bytes: number }, Connection>) =>
       findFeed(call).write(async () => {
@@ -232,6 +232,6 @@ export function createFeedClient<Connection>(protocol: FeedProtocol<Connection>)
         return position === null ? null : requirePosition(position, 'delete');
       }),
     compact: (call: Call<Compaction, Connection>) => findFeed(call).compact(call),
-    poll: (call) => findFeed(call).poll(call as Call<typeof FINAL, Connection>),
+    poll: (call) => findFeed(call).poll(call as Call<PollValue, Connection>),
   };
 }

@@ -1,7 +1,7 @@
 /**
  * The workload `leases`, for an external system. Any client renews and inspects any lease, as a driver with several
- * endpoints does, so leases stay alive while one node is stuck. Some are kept for the whole run, to meet every fault.
- * The others are abandoned after a while.
+ * endpoints does, so leases stay alive while one node is stuck. Some are kept for the whole run, so that every fault
+ * hits them. The others are abandoned after a while.
  */
 import { keptLeases } from '../../../checkers/locks/kept-leases.ts';
 import { FINAL } from '../../../checkers/messages/verdict.ts';
@@ -15,6 +15,7 @@ import {
   concurrentKeys,
   delay,
   fromFunction,
+  nothing,
 } from '../../../harness/generator/index.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 import { Refusal } from '../../../harness/node/program.ts';
@@ -44,65 +45,65 @@ const OPERATIONS = {
   inspect: { does: '{ key } returns whether the lease exists', value: is.json },
 };
 
-/** For how long each of the leases that exist at one time is renewed, in times to live. */
-const KEPT_FOR = [Infinity, Infinity, Infinity, Infinity, 8, 4, 2, 0];
-/** Operations on each lease within one time to live. */
+/** There is one slot for each lease that exists at one time. The slot's lease is renewed for this many TTLs. */
+const KEPT_FOR_TTLS = [Infinity, Infinity, Infinity, Infinity, 8, 4, 2, 0];
 const OPERATIONS_PER_TTL = 30;
-const PATIENCE_MS_MIN = 1000;
+const TIMEOUT_MS_MIN = 1000;
 const MS_MAX = 600_000;
 
-/** A lease has no `grantedNs` while its grant is under way. */
-type Held = { readonly key: number; readonly grantedNs?: number } | undefined;
+type Slot =
+  | { readonly state: 'empty' }
+  | { readonly state: 'granting'; readonly key: number }
+  | { readonly state: 'granted'; readonly key: number; readonly grantedNs: number };
 
-/** Replaces each lease that was seen to end, or whose grant did not succeed. */
-class Holders implements Generator {
+const EMPTY: Slot = { state: 'empty' };
+
+/** Grants, renews and inspects leases. It replaces each lease that was seen to end, or whose grant did not succeed. */
+class LeaseSlots implements Generator {
   readonly #ttlNs: number;
-  readonly #held: readonly Held[];
+  readonly #slots: readonly Slot[];
   readonly #nextKey: number;
 
-  constructor(ttlNs: number, held: readonly Held[], nextKey: number) {
+  constructor(ttlNs: number, slots = KEPT_FOR_TTLS.map((): Slot => EMPTY), nextKey = 0) {
     this.#ttlNs = ttlNs;
-    this.#held = held;
+    this.#slots = slots;
     this.#nextKey = nextKey;
   }
 
   next({ time, free, random }: GeneratorContext): Step {
-    const ready = [...this.#held.entries()].filter(([, held]) => held === undefined || 'grantedNs' in held);
+    const ready = [...this.#slots.entries()].filter(([, { state }]) => state !== 'granting');
     if (free.length === 0 || ready.length === 0) return 'pending';
-    const [place, held] = random.pick(ready);
-    const operation = { key: held?.key ?? this.#nextKey, value: null, time, thread: random.pick(free) };
-    if (held?.grantedNs === undefined) {
-      const next = new Holders(
-        this.#ttlNs,
-        this.#held.with(place, { key: operation.key }),
-        this.#nextKey + 1,
-      );
+    const [index, slot] = random.pick(ready);
+    const key = slot.state === 'empty' ? this.#nextKey : slot.key;
+    const operation = { key, value: null, time, thread: random.pick(free) };
+    if (slot.state !== 'granted') {
+      const next = new LeaseSlots(this.#ttlNs, this.#slots.with(index, { state: 'granting', key }), key + 1);
       return { operation: { ...operation, f: 'grant' }, next };
     }
-    const isKept = time < held.grantedNs + KEPT_FOR[place] * this.#ttlNs;
+    const isKept = time < slot.grantedNs + KEPT_FOR_TTLS[index] * this.#ttlNs;
     return { operation: { ...operation, f: isKept && random.chance(0.5) ? 'renew' : 'inspect' }, next: this };
   }
 
   update(_: GeneratorContext, { type, f, key, value, time }: Operation): Generator {
-    const place = this.#held.findIndex((held) => held !== undefined && held.key === key);
-    if (place < 0 || type === 'invoke' || (f !== 'grant' && value !== false)) return this;
-    const held = f === 'grant' && type === 'ok' ? { key: key as number, grantedNs: time } : undefined;
-    return new Holders(this.#ttlNs, this.#held.with(place, held), this.#nextKey);
+    const index = this.#slots.findIndex((slot) => slot.state !== 'empty' && slot.key === key);
+    const hasEnded = value === false;
+    if (index < 0 || type === 'invoke' || (f !== 'grant' && !hasEnded)) return this;
+    const isGranted = f === 'grant' && type === 'ok';
+    const slot: Slot = isGranted ? { state: 'granted', key: key as number, grantedNs: time } : EMPTY;
+    return new LeaseSlots(this.#ttlNs, this.#slots.with(index, slot), this.#nextKey);
   }
 }
 
-/** Inspects one lease until it is gone. */
 function awaitEnd(dueNs: number): Generator {
   const generator: Generator = {
     next({ time, free }) {
-      if (dueNs === Infinity) return undefined;
       if (free.length === 0) return 'pending';
       return {
         operation: { f: 'inspect', value: FINAL, time: Math.max(time, dueNs), thread: free[0] },
         next: generator,
       };
     },
-    update: (_, { value, time }) => awaitEnd(value === false ? Infinity : time + RETRY_MS * NANOS_PER_MS),
+    update: (_, { value, time }) => (value === false ? nothing : awaitEnd(time + RETRY_MS * NANOS_PER_MS)),
   };
   return generator;
 }
@@ -116,20 +117,20 @@ function createClient<Lease, Connection>(
     // The checker ignores a lease whose grant did not succeed.
     if (granted?.has(call.key) !== true) return false;
     // A holder that waited longer for a stuck node would lose its lease.
-    const patienceMs = call.value === FINAL ? call.timeoutMs : Math.max(PATIENCE_MS_MIN, protocol.ttlMs / 2);
+    const timeoutMs = call.value === FINAL ? call.timeoutMs : Math.max(TIMEOUT_MS_MIN, protocol.ttlMs / 2);
     const response = protocol[name](call, granted.get(call.key) as Lease);
-    const late = Promise.withResolvers<never>();
-    const stopTimer = startTimer(patienceMs, () =>
-      late.reject(new Error(`no answer within ${patienceMs} ms`)),
+    const timeout = Promise.withResolvers<never>();
+    const stopTimer = startTimer(timeoutMs, () =>
+      timeout.reject(new Error(`no answer within ${timeoutMs} ms`)),
     );
-    const result: unknown = await Promise.race([response, late.promise]).finally(stopTimer);
+    const result: unknown = await Promise.race([response, timeout.promise]).finally(stopTimer);
     if (typeof result === 'boolean') return result;
     throw new TypeError(`the lease's ${name}() must return a boolean, got ${typeof result}`);
   };
   return {
     async grant(call) {
       const lease = await protocol.grant(call);
-      runs.set(call.run, (runs.get(call.run) ?? new Map<string, Lease>()).set(call.key, lease));
+      runs.getOrInsertComputed(call.run, () => new Map()).set(call.key, lease);
     },
     async renew(call) {
       if (!(await ask('renew', call))) throw new Refusal('not renewed');
@@ -161,19 +162,15 @@ export function renewedLeases<Lease, Connection = unknown>(
   for (const [name, ms] of Object.entries({ ttlMs, graceMs }))
     if (!(Number.isFinite(ms) && ms >= 1 && ms <= MS_MAX))
       throw new UsageError(`renewedLeases: ${name}: expected a number from 1 to ${MS_MAX}, got ${ms}`);
-  const holders = new Holders(
-    ttlMs * NANOS_PER_MS,
-    KEPT_FOR.map(() => undefined),
-    0,
-  );
+  const slots = new LeaseSlots(ttlMs * NANOS_PER_MS);
   const workload = defineWorkload({
     name: 'leases',
     summary: 'grant, renew and abandon leases; a renewed lease must last, and an abandoned one must end',
     operations: OPERATIONS,
-    generator: () => delay(ttlMs / OPERATIONS_PER_TTL / KEPT_FOR.length, holders),
+    generator: () => delay(ttlMs / OPERATIONS_PER_TTL / KEPT_FOR_TTLS.length, slots),
     progressGenerator: () => retried(fromFunction((index) => ({ f: 'grant', key: -1 - index, value: null }))),
     finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => awaitEnd(0)),
-    finalLimitMs: 2 * (ttlMs + graceMs + PATIENCE_MS_MIN),
+    finalLimitMs: 2 * (ttlMs + graceMs + TIMEOUT_MS_MIN),
     checkers: [keptLeases({ ttlMs, graceMs })],
   });
   return { workload, client: createClient(protocol) };

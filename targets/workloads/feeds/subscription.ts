@@ -1,6 +1,6 @@
 /**
  * An open subscription. It reads in the background, and polls collect what it has read. So a poll never times out, and
- * a subscriber stays on its node through any partition. It only pulls events, so a lag reaches the server's buffers.
+ * a subscriber stays on its node through any partition. When it stops reading, the server's buffers fill up.
  */
 import type { RecordedEvent } from '../../../checkers/feeds/changes.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
@@ -8,14 +8,14 @@ import { Bell, sleep } from '../../../harness/base/time.ts';
 
 /** How a subscriber behaves. Positions are relative, so that a shrunk run can use the same plans. */
 export interface SubscriptionPlan extends JsonObject {
-  /** After the newest event on any node, at the latest write, or at the compaction point. */
+  /** Starts after the newest event that any subscriber got, at the latest write, or at the compaction point. */
   readonly start: 'resume' | 'latest' | 'compaction';
-  /** Starts this many writes earlier. */
+  /** Moves the start back by this many writes. */
   readonly back: number;
   readonly subscribers: number;
-  /** For this long, it reads only its first event. */
+  /** After its first event, the subscriber reads nothing until this time has passed. */
   readonly lagMs: number;
-  /** How long it stays after its lag, at least. */
+  /** The least time for which the subscriber stays after its lag. */
   readonly lastsMs: number;
 }
 
@@ -27,11 +27,10 @@ export class Subscription {
   readonly from: number;
   readonly plan: SubscriptionPlan;
   readonly openedMs: number;
-  /** The position of the latest event. */
   reached: number;
-  /** When a poll last got an event. */
+  /** When a poll last got an event, or 0 if none has. */
   heardMs = 0;
-  /** A write that it has yet to deliver, and since when. */
+  /** The write that the subscription must deliver next, and since when. */
   awaited: { readonly position: number; readonly sinceMs: number } | undefined;
   failure: { readonly error: unknown } | undefined;
   readonly #closed = new AbortController();
@@ -65,7 +64,10 @@ export class Subscription {
         this.#events.push(event);
         this.reached = event[0];
         if (!this.#lagOver.aborted) await sleep(Infinity, this.#lagOver);
-        if (this.#events.length >= BUFFERED_MAX) await sleep(Infinity, (this.#taken = new Bell()));
+        if (this.#events.length >= BUFFERED_MAX) {
+          this.#taken = new Bell();
+          await sleep(Infinity, this.#taken);
+        }
       }
     } catch (error) {
       if (this.isOpen) this.failure = { error };

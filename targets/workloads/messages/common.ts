@@ -15,6 +15,7 @@ import {
 } from '../../../harness/generator/index.ts';
 import type { Workload, WorkloadOptions } from '../../../harness/run/target/workload.ts';
 import { limitKeyLife } from '../key-life.ts';
+import { numberedKeys } from '../keys.ts';
 
 /** The words that an option allows, its range, `ms` for a duration, or `any` if the caller checks it. */
 type Allowed =
@@ -27,7 +28,7 @@ const MS_MAX = 600_000;
 /** Time for the final operations, besides their waits. It is generous, because a long test leaves many keys. */
 export const FINAL_MS = 60_000;
 export const RETRY_MS = 250;
-/** The final operations grow with the work, so the work has a limit. */
+/** The rate is limited because the final operations take longer the more keys a run has used. */
 export const RATE = 100;
 const OPERATIONS_PER_KEY = 200;
 
@@ -37,22 +38,24 @@ export function requireOptions(
   options: unknown,
   known: Readonly<Record<string, Allowed>>,
 ): void {
-  const wrong = (field: string, expected: string, given: unknown): UsageError =>
-    new UsageError(
-      `options of the workload ${name}: ${field}expected ${expected}, got ${JSON.stringify(given)}`,
+  const invalid = (expected: string, given: unknown, field?: string): UsageError => {
+    const place = field === undefined ? name : `${name}: ${field}`;
+    return new UsageError(
+      `options of the workload ${place}: expected ${expected}, got ${JSON.stringify(given)}`,
     );
+  };
   if (!isJsonObject(options) || Object.keys(options).some((field) => !Object.hasOwn(known, field)))
-    throw wrong('', `{ ${Object.keys(known).join(', ')} }`, options);
+    throw invalid(`{ ${Object.keys(known).join(', ')} }`, options);
   for (const [field, allowed] of Object.entries(known)) {
     const given: unknown = options[field];
     if (given === undefined || allowed === 'any') continue;
     const rule = allowed === 'ms' ? { least: 0, most: MS_MAX } : allowed;
     if ('least' in rule) {
-      if (!(typeof given === 'number' && given >= rule.least && given <= rule.most))
-        throw wrong(`${field}: `, `a number from ${rule.least} to ${rule.most}`, given);
+      const isInRange = typeof given === 'number' && given >= rule.least && given <= rule.most;
+      if (!isInRange) throw invalid(`a number from ${rule.least} to ${rule.most}`, given, field);
     } else if (!rule.includes(given as string)) {
       const words = rule.map((word) => (typeof word === 'string' ? `'${word}'` : word));
-      throw wrong(`${field}: `, words.join(' or '), given);
+      throw invalid(words.join(' or '), given, field);
     }
   }
 }
@@ -71,11 +74,7 @@ export const settleMsOf = ({ settleMs = 1000 }: SettleOptions): number => settle
  */
 export function onTwoKeys(options: WorkloadOptions, operations: Generator): Generator {
   const onOneKey = limitKeyLife(OPERATIONS_PER_KEY, operations);
-  return concurrentKeys(
-    Math.ceil(options.concurrency / 2),
-    (index) => index,
-    () => onOneKey,
-  );
+  return concurrentKeys(Math.ceil(options.concurrency / 2), numberedKeys, () => onOneKey);
 }
 
 /**

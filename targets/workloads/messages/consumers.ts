@@ -28,29 +28,32 @@ export function ackDelivery(event: Operation): Generator | undefined {
 
 class Acking extends Wrapper {
   readonly #droppedShare: number;
-  readonly #owed: readonly PlannedOperation[];
+  readonly #pendingAcks: readonly PlannedOperation[];
 
-  constructor(inner: Generator, droppedShare: number, owed: readonly PlannedOperation[]) {
+  constructor(inner: Generator, droppedShare: number, pendingAcks: readonly PlannedOperation[]) {
     super(inner);
     this.#droppedShare = droppedShare;
-    this.#owed = owed;
+    this.#pendingAcks = pendingAcks;
   }
 
   next(context: GeneratorContext): Step {
-    const operation = this.#owed.at(0);
+    const operation = this.#pendingAcks.at(0);
     if (operation === undefined) return this.rewrap(this.inner.next(context));
-    return { operation, next: new Acking(this.inner, this.#droppedShare, this.#owed.slice(1)) };
+    return { operation, next: new Acking(this.inner, this.#droppedShare, this.#pendingAcks.slice(1)) };
   }
 
   override update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
     const inner = this.inner.update(context, event, thread);
     const { key = null, value, time } = event;
     if (!isDelivery(event) || context.random.chance(this.#droppedShare)) return this.replaceInner(inner);
-    return new Acking(inner, this.#droppedShare, [...this.#owed, { f: 'ack', key, value, time, thread }]);
+    return new Acking(inner, this.#droppedShare, [
+      ...this.#pendingAcks,
+      { f: 'ack', key, value, time, thread },
+    ]);
   }
 
   protected around(inner: Generator): Generator {
-    return new Acking(inner, this.#droppedShare, this.#owed);
+    return new Acking(inner, this.#droppedShare, this.#pendingAcks);
   }
 }
 
@@ -62,15 +65,13 @@ export function acking(droppedShare: number, generator: Generator): Generator {
   return new Acking(generator, droppedShare, []);
 }
 
-/** A queue that is not drained yet. Times are in nanoseconds. */
 interface Undrained {
   readonly key: Json;
-  readonly due: number;
-  /** Since when each dequeue has returned nil. */
-  readonly emptySince?: number;
-  /** The client that is asking it, and whether nil would end the drain. */
-  readonly thread?: Thread;
-  readonly isLast?: boolean;
+  readonly dueNs: number;
+  /** Since when every dequeue has returned null. */
+  readonly emptySinceNs?: number;
+  /** The dequeue in progress, if any. If the last one returns null, the queue is drained. */
+  readonly request?: { readonly thread: Thread; readonly isLast: boolean };
 }
 
 class Drain implements Generator {
@@ -84,25 +85,26 @@ class Drain implements Generator {
 
   next({ time: now, free, random }: GeneratorContext): Step {
     if (this.#queues.length === 0) return undefined;
-    const idle = this.#queues.filter(({ thread }) => thread === undefined);
+    const idle = this.#queues.filter(({ request }) => request === undefined);
     if (idle.length === 0 || free.length === 0) return 'pending';
-    const queue = idle.reduce((first, other) => (other.due < first.due ? other : first));
-    const { key, due, emptySince = Infinity } = queue;
-    const [time, thread] = [Math.max(now, due), random.pick(free)];
-    const isLast = time - emptySince >= this.#quietNs;
-    const next = this.#replacing(queue, { ...queue, thread, isLast });
+    const queue = idle.reduce((first, other) => (other.dueNs < first.dueNs ? other : first));
+    const { key, dueNs, emptySinceNs } = queue;
+    const time = Math.max(now, dueNs);
+    const thread = random.pick(free);
+    const isLast = emptySinceNs !== undefined && time - emptySinceNs >= this.#quietNs;
+    const next = this.#replacing(queue, { ...queue, request: { thread, isLast } });
     return { operation: { f: 'dequeue', key, value: isLast ? FINAL : null, time, thread }, next };
   }
 
   update(_: GeneratorContext, event: Operation, thread: Thread): Generator {
-    const queue = this.#queues.find((one) => one.thread === thread);
+    const queue = this.#queues.find(({ request }) => request?.thread === thread);
     if (queue === undefined || event.type === 'invoke') return this;
     const { type, time } = event;
-    const { key, emptySince = time } = queue;
-    if (type !== 'ok') return this.#replacing(queue, { key, due: time + RETRY_MS * NANOS_PER_MS });
-    if (resultOf(event) !== null) return this.#replacing(queue, { key, due: time });
-    if (queue.isLast === true) return this.#replacing(queue);
-    return this.#replacing(queue, { key, due: time + Math.ceil(this.#quietNs / POLLS), emptySince });
+    const { key, emptySinceNs = time } = queue;
+    if (type !== 'ok') return this.#replacing(queue, { key, dueNs: time + RETRY_MS * NANOS_PER_MS });
+    if (resultOf(event) !== null) return this.#replacing(queue, { key, dueNs: time });
+    if (queue.request?.isLast === true) return this.#replacing(queue);
+    return this.#replacing(queue, { key, dueNs: time + Math.ceil(this.#quietNs / POLLS), emptySinceNs });
   }
 
   #replacing(old: Undrained, ...queues: readonly Undrained[]): Generator {
@@ -111,12 +113,10 @@ class Drain implements Generator {
 }
 
 /**
- * Dequeues until each queue has answered nothing but nil for `quietMs`, and marks the last dequeue as final. Any other
+ * Dequeues until each queue has returned only null for `quietMs`, and marks the last dequeue as final. Any other
  * outcome starts that time again, because the call may have hidden a message. All queues wait at the same time.
  */
 export function drain(keys: readonly Json[], quietMs: number): Generator {
-  return new Drain(
-    quietMs * NANOS_PER_MS,
-    keys.map((key) => ({ key, due: 0 })),
-  );
+  const queues = keys.map((key) => ({ key, dueNs: 0 }));
+  return new Drain(quietMs * NANOS_PER_MS, queues);
 }

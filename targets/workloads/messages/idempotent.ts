@@ -21,7 +21,7 @@ import {
 import { pairCalls } from '../../../harness/history/operation.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
 import type { Need } from '../../../harness/run/target/claim.ts';
-import { updateAndRead } from '../keys.ts';
+import { numberedKeys, updateAndRead } from '../keys.ts';
 import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 
 /** The options of `idempotent.with()`. */
@@ -56,36 +56,36 @@ export type IdempotentWorkload = Requests & {
 
 /** The pauses before the retries of a request. They grow, so that a few retries outlast a node's restart. */
 const BACKOFF_MS = [100, 400, 1500, 4000];
-/** The pause before each key sets the pace. A rate would also pull apart the requests that are meant to race. */
+/** The mean pause before each key. It sets the pace, because a rate would separate the requests that must race. */
 const PAUSE_MS = 300;
 
-/** The requests of a key, round by round, with a column for each client. Neighbouring clients use different nodes. */
+/** The amounts of a key's requests, round by round, with a column for each of its clients. */
 // prettier-ignore
 const ROUNDS = {
   'after-unknown': [[1], [10], [100]],
   always: [[1, 1], [10, 100], [100, 1]],
 };
 
-/** Each request comes again and again, also after a failover. */
+/** A search in steps repeats each request many times, also after a failover. */
 const IN_STEPS = {
   updates: repeat(op('request', (random) => random.pick(ROUNDS['after-unknown'].flat()))),
   reads: repeat(op('read')),
 };
 
-function send(amount: number): Generator {
+function sendWithRetries(amount: number): Generator {
   const request = op('request', amount);
   return untilOk(phases(request, ...BACKOFF_MS.flatMap((ms) => [sleep(ms), request])));
 }
 
 function round(amounts: readonly number[]): Generator {
-  const sends = amounts.map(send);
+  const sends = amounts.map(sendWithRetries);
   // With an odd number of clients, one is alone.
   return defer(({ threads }) =>
     threads.length === 1 ? sequence(...sends) : reserve([[1, sends[0]]], sends[1]),
   );
 }
 
-function workloadOf(options: IdempotentOptions): Requests {
+function createWorkload(options: IdempotentOptions): Requests {
   requireOptions('idempotent', options, { repeat: Object.keys(ROUNDS), settleMs: 'ms' });
   const rounds = ROUNDS[options.repeat ?? 'always'];
   const onAccount = phases(
@@ -93,11 +93,7 @@ function workloadOf(options: IdempotentOptions): Requests {
     ...rounds.map(round),
     op('read'),
   );
-  const accounts = concurrentKeys(
-    rounds[0].length,
-    (index) => index,
-    () => onAccount,
-  );
+  const accounts = concurrentKeys(rounds[0].length, numberedKeys, () => onAccount);
   return defineWorkload({
     name: 'idempotent',
     summary: 'repeat requests with the same idempotency key; each request must take effect only once',
@@ -116,7 +112,7 @@ function workloadOf(options: IdempotentOptions): Requests {
  * A workload that checks that requests repeated with the same `requestKey` take effect only once. The client must
  * implement `request` and `read`.
  */
-export const idempotent: IdempotentWorkload = { ...workloadOf({}), with: workloadOf };
+export const idempotent: IdempotentWorkload = { ...createWorkload({}), with: createWorkload };
 
 /**
  * Returns the idempotency key for a call of `request`. The key is unique to the request, and the same for all its

@@ -23,14 +23,14 @@ export interface QueueOptions extends SettleOptions {
 
 const enqueue = { does: '{ key, value } puts the value into the queue', value: is.number };
 const DELIVERED = is.object({ message: is.number, receipt: is.json });
-const PLAIN = {
+const PLAIN_OPERATIONS = {
   enqueue,
   dequeue: {
     does: '{ key } removes a message from the queue and returns it; returns null if no message is available',
     returns: is.either(is.number, is.null),
   },
 };
-const ACKED = {
+const ACKED_OPERATIONS = {
   enqueue,
   dequeue: {
     does: '{ key } returns { message, receipt } without acknowledging the message, or null if none is available',
@@ -44,47 +44,44 @@ const ACKED = {
 
 type Queues<Declared> = TypedWorkload<'queue', Declared, 'delivery'>;
 
-export type QueueWorkload = Queues<typeof PLAIN> & {
+export type QueueWorkload = Queues<typeof PLAIN_OPERATIONS> & {
   /**
    * Returns a copy of this workload with the given options. Throws a UsageError if an option is invalid.
    *
    * @example queue.with({ delivery: 'at-least-once', redeliveryMs: 2000 })
    */
-  with(options: QueueOptions & { readonly redeliveryMs: number }): Queues<typeof ACKED>;
-  with(options: Omit<QueueOptions, 'redeliveryMs'>): Queues<typeof PLAIN>;
+  with(options: QueueOptions & { readonly redeliveryMs: number }): Queues<typeof ACKED_OPERATIONS>;
+  with(options: Omit<QueueOptions, 'redeliveryMs'>): Queues<typeof PLAIN_OPERATIONS>;
 };
 
 const ENQUEUE_SHARE = 0.6;
-/**
- * Each queue begins with so many enqueues. A crash leaves each client of a queue with an unknown outcome, and these
- * would excuse the loss of a short queue.
- */
-const FILLED = 20;
+/** Each queue is filled first. In a short queue, dequeues with unknown outcomes could explain any loss. */
+const INITIAL_ENQUEUES = 20;
 /** The share of deliveries whose client never acks, as if it had died. */
 const DROPPED_SHARE = 0.1;
-/** The drain has time to begin its wait this often. */
+/** The final time limit lets the drain restart its wait this often. */
 const WAITS_MAX = 5;
 
 const operations = fromFunction((index, { random }) =>
-  index < FILLED || random.chance(ENQUEUE_SHARE)
+  index < INITIAL_ENQUEUES || random.chance(ENQUEUE_SHARE)
     ? { f: 'enqueue', value: index }
     : { f: 'dequeue', value: null },
 );
 
-function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> {
+function createWorkload(options: QueueOptions): Queues<typeof PLAIN_OPERATIONS | typeof ACKED_OPERATIONS> {
   requireOptions('queue', options, {
     delivery: ['exactly-once', 'at-least-once'],
     redeliveryMs: 'ms',
     settleMs: 'ms',
   });
-  const { delivery: promise = 'exactly-once', redeliveryMs } = options;
+  const { delivery: guarantee = 'exactly-once', redeliveryMs } = options;
   const acks = redeliveryMs !== undefined;
-  // Twice, because a dequeue that has timed out may still arrive, and hide a message once more.
+  // The time counts twice, because a dequeue that has timed out may still arrive, and hide a message once more.
   const quietMs = settleMsOf(options) + 2 * (redeliveryMs ?? 0);
   return defineWorkload({
     name: 'queue',
-    summary: `enqueue and dequeue messages; each message must be delivered ${promise.replaceAll('-', ' ')}`,
-    operations: acks ? ACKED : PLAIN,
+    summary: `enqueue and dequeue messages; each message must be delivered ${guarantee.replaceAll('-', ' ')}`,
+    operations: acks ? ACKED_OPERATIONS : PLAIN_OPERATIONS,
     rate: RATE,
     generator(clients) {
       const work = onTwoKeys(clients, operations);
@@ -99,7 +96,7 @@ function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> 
     repeatable: ['enqueue', 'dequeue'],
     finalGenerator: ({ keys }) => (acks ? acking(0, drain(keys, quietMs)) : drain(keys, quietMs)),
     finalLimitMs: FINAL_MS + WAITS_MAX * quietMs,
-    checkers: [delivery({ atLeastOnce: promise === 'at-least-once', acks })],
+    checkers: [delivery({ atLeastOnce: guarantee === 'at-least-once', acks })],
   });
 }
 
@@ -113,4 +110,4 @@ function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> 
  * };
  * export default defineTarget({ name: 'mail', system: compose('compose.yaml'), client, workloads: [queue] });
  */
-export const queue = { ...workloadOf({}), with: workloadOf } as QueueWorkload;
+export const queue = { ...createWorkload({}), with: createWorkload } as QueueWorkload;

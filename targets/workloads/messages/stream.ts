@@ -36,7 +36,7 @@ const operations = fromFunction((index, { random }) =>
   random.chance(READ_SHARE) ? { f: 'scan', value: null } : { f: 'publish', value: index },
 );
 
-function workloadOf(options: SettleOptions): Streams {
+function createWorkload(options: SettleOptions): Streams {
   requireOptions('stream', options, { settleMs: 'ms' });
   return defineWorkload({
     name: 'stream',
@@ -58,4 +58,4 @@ function workloadOf(options: SettleOptions): Streams {
 }
 
 /** Checks that streams keep acknowledged messages in order. The client must implement `publish` and `scan`. */
-export const stream: StreamWorkload = { ...workloadOf({}), with: workloadOf };
+export const stream: StreamWorkload = { ...createWorkload({}), with: createWorkload };

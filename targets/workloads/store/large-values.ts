@@ -3,9 +3,8 @@
  * replicas that are behind, in snapshots, and in shards that move. Each burst also has a value that is too large, which
  * the store must refuse.
  *
- * Every second burst is a flood: it is larger than a message may be, and makes a list grow too large. Every replica
- * encodes each byte many times. So only a run that is planned for more than 20 s has floods, which spares the runs of a
- * search even if stalls prolong them. All large values are soon deleted.
+ * Every second burst is a flood: it is larger than a message may be, and makes a list grow too large. Floods are slow
+ * to simulate, so only a run with a time limit above 20 s has them. All large values are soon deleted.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { Invocation } from '../../../harness/client/client.ts';
@@ -28,16 +27,15 @@ import { consensus } from '../consensus.ts';
 import { readEveryKey, retried } from '../keys.ts';
 import { kv } from '../kv.ts';
 
-/** The sizes of the values that a burst writes and appends, in bytes. */
 interface Sizes {
   readonly written: readonly number[];
   readonly appended: readonly number[];
 }
 
-const USUAL: Sizes = { written: [80_000, 80_000, VALUE_BYTES_MAX + 1], appended: [20_000] };
+const NORMAL: Sizes = { written: [80_000, 80_000, VALUE_BYTES_MAX + 1], appended: [20_000] };
 /** These writes exceed the 16 MiB of a message even without the first, which may travel alone. */
 const FLOOD: Sizes = { written: Array<number>(10).fill(1_900_000), appended: [1_100_000, 1_100_000] };
-/** The first burst comes at a random time in this range, so that it meets different faults. */
+/** The first burst comes at a random time in this range, so that it coincides with different faults. */
 const FIRST_MS = [700, 3000] as const;
 /** Clients rest before a burst. They then catch up with their rate, so its values are sent at once. */
 const REST_MS = 300;
@@ -46,13 +44,18 @@ const BETWEEN_MS = 20_000;
 /** Small operations go to this many keys at a time, and move on after this many operations on each. */
 const SMALL = { keys: 4, operations: 25 };
 
-const each = (operations: readonly Invocation[]): Generator => fromFunction((index) => operations.at(index));
+const inTurn = (operations: readonly Invocation[]): Generator =>
+  fromFunction((index) => operations.at(index));
 
 /** The operations of a burst, and those that follow it a little later. `name` is unique in the run. */
-type BurstOf = (name: number, sizes: Sizes) => { burst: Invocation[]; after: Invocation[] };
+type CreateBurst = (name: number, sizes: Sizes) => { burst: Invocation[]; after: Invocation[] };
 
 /** Alternates bursts with reads and updates of small values. `f` is the function that updates. */
-function inBursts(f: string, { timeLimitMs = Infinity }: WorkloadOptions, burstOf: BurstOf): Generator {
+function inBursts(
+  f: string,
+  { timeLimitMs = Infinity }: WorkloadOptions,
+  createBurst: CreateBurst,
+): Generator {
   const small = defer(({ time }) =>
     fromFunction((index, { random }) => {
       const key = `${time}/${Math.floor(index / SMALL.keys / SMALL.operations)}/${random.int(SMALL.keys)}`;
@@ -61,26 +64,26 @@ function inBursts(f: string, { timeLimitMs = Infinity }: WorkloadOptions, burstO
   );
   const round = (sizes: Sizes): Generator =>
     defer(({ time }) => {
-      const { burst, after } = burstOf(time, sizes);
+      const { burst, after } = createBurst(time, sizes);
       return sequence(
         sleep(REST_MS),
-        each(burst),
+        inTurn(burst),
         timeLimit(KEPT_MS, small),
-        each(after),
+        inTurn(after),
         timeLimit(BETWEEN_MS, small),
       );
     });
   return sequence(
     defer(({ random }) => timeLimit(random.between(...FIRST_MS), small)),
-    cycle(sequence(round(USUAL), round(timeLimitMs > BETWEEN_MS ? FLOOD : USUAL))),
+    cycle(sequence(round(NORMAL), round(timeLimitMs > BETWEEN_MS ? FLOOD : NORMAL))),
   );
 }
 
-/** A short run has one large append and few deletes, which a fault may hit. So the healed cluster gets them again. */
-const lastly = onKey(
+/** A fault may hit the only large append and the few deletes of a short run. So they are repeated after the faults. */
+const finalOperations = onKey(
   'last',
   sequence(
-    retried(fromFunction((index) => ({ f: 'append', value: [large(`last/${index}`, USUAL.appended[0])] }))),
+    retried(fromFunction((index) => ({ f: 'append', value: [large(`last/${index}`, NORMAL.appended[0])] }))),
     ...['read', 'delete', 'read'].map((f) => retried(repeat(op(f)))),
   ),
 );
@@ -93,7 +96,7 @@ const CHUNKS = { least: 8192, most: 65_536 };
  * @param prefix such as `raft.`, if the target nests the options of its log
  */
 export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): Workload {
-  const burstOf: BurstOf = (name, { written, appended }) => {
+  const createBurst: CreateBurst = (name, { written, appended }) => {
     const writes = written.map((bytes, at) => ({
       f: 'write',
       key: keyOf(at + 1),
@@ -117,14 +120,13 @@ export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): W
     operations: { read, write, append, delete: '{ key } removes the value' },
     mayFail: ['append', 'delete'],
     searchOptions: { [`${prefix}snapshotChunk`]: CHUNKS },
-    generator: (options) => inBursts('write', options, burstOf),
-    finalGenerator: ({ keys }) => sequence(readEveryKey(keys), lastly),
+    generator: (options) => inBursts('write', options, createBurst),
+    finalGenerator: ({ keys }) => sequence(readEveryKey(keys), finalOperations),
   };
 }
 
 export const largeValues = largeValuesUnder((index) => `large ${index}`);
 
-/** The size of a text inside a nested proposal. */
 const PART_BYTES = 5000;
 
 /** The large values compete in two instances only, because the chosen ones stay for ever. */
@@ -136,16 +138,13 @@ export const largeProposals: Workload = {
   generator: (options) =>
     inBursts('propose', options, (name, { written }) => {
       const keys = [`${name}/one`, `${name}/other`];
-      return {
-        burst: written.map((bytes, at) => ({
-          f: 'propose',
-          key: keys[at % 2],
-          value: large(`${name}/${at}`, bytes),
-        })),
-        after: [
-          ...keys.map((key) => ({ f: 'read', key, value: null })),
-          { f: 'propose', key: `${name}/nested`, value: { parts: [large(`${name}/part`, PART_BYTES)] } },
-        ],
-      };
+      const burst = written.map((bytes, at) => ({
+        f: 'propose',
+        key: keys[at % 2],
+        value: large(`${name}/${at}`, bytes),
+      }));
+      const reads = keys.map((key) => ({ f: 'read', key, value: null }));
+      const nested = { parts: [large(`${name}/part`, PART_BYTES)] };
+      return { burst, after: [...reads, { f: 'propose', key: `${name}/nested`, value: nested }] };
     }),
 };

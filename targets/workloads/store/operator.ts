@@ -18,11 +18,11 @@ export function withOperator(workload: Workload, operator: Operator): Workload {
   const { name, summary, operations, requests, gapMs, checker } = operator;
   const functions = Object.keys(operations);
   // To the clients' checkers, the operator is part of the nemesis. Its entries keep their places in the history.
-  const hidden = (entry: Operation): Operation =>
+  const hideOperator = (entry: Operation): Operation =>
     functions.includes(entry.f) ? { ...entry, process: 'nemesis', type: 'info' } : entry;
-  const ofClients = workload.checkers.map((own): Checker => ({
-    name: own.name,
-    check: (history, context) => own.check(history.map(hidden), context),
+  const clientCheckers = workload.checkers.map((inner): Checker => ({
+    name: inner.name,
+    check: (history, context) => inner.check(history.map(hideOperator), context),
   }));
   return {
     ...workload,
@@ -31,6 +31,6 @@ export function withOperator(workload: Workload, operator: Operator): Workload {
     operations: { ...workload.operations, ...operations },
     mayFail: functions,
     generator: (options) => any(delay(gapMs, requests), workload.generator(options)),
-    checkers: [...ofClients, checker],
+    checkers: [...clientCheckers, checker],
   };
 }

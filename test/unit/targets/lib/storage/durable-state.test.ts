@@ -1,6 +1,6 @@
 /** State in a journal survives a crash, and the journal does not grow with the number of changes. */
 import assert from 'node:assert/strict';
-import { checked, DurableState, markOf } from '../../../../../targets/lib/storage/durable-state.ts';
+import { assertDurable, DurableState, markOf } from '../../../../../targets/lib/storage/durable-state.ts';
 import { CrashingDisk } from '../../../../support/targets/crashing-disk.ts';
 
 const FILE = 'state';
@@ -20,7 +20,7 @@ async function open(disk, bytesMore?: number) {
     durable: () => state.durable(),
     unsynced: () => [...state.unsynced],
     mark: () => markOf(state),
-    checked: (answer) => checked(state, answer),
+    checked: (answer) => assertDurable(state, answer),
   };
 }
 
