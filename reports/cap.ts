@@ -153,7 +153,7 @@ function tableLines({ targets, phases }: CapReport, width: number): string[] {
   const blocks = Array.from({ length: Math.ceil(targets.length / fitting) }, (_, block) =>
     targets.slice(block * fitting, (block + 1) * fitting),
   );
-  return blocks.flatMap((block, place) => [...(place === 0 ? [] : ['']), ...sideBySide(block, phases)]);
+  return blocks.flatMap((block, index) => [...(index === 0 ? [] : ['']), ...sideBySide(block, phases)]);
 }
 
 function singleTargetTable({ cells }: CapTarget, phases: CapReport['phases']): string[] {
@@ -200,9 +200,9 @@ function signFor({ notApplicable, verdict }: CapCell): string {
 /** Each name ends above its column, one line higher than the name to its left. */
 function headerLines(names: readonly string[]): string[] {
   return names
-    .map((name, place) => {
-      const end = LABEL_WIDTH + (place + 1) * TARGET_WIDTH;
-      return cut(name, end).padStart(end) + '│'.padStart(TARGET_WIDTH).repeat(names.length - 1 - place);
+    .map((name, index) => {
+      const end = LABEL_WIDTH + (index + 1) * TARGET_WIDTH;
+      return cut(name, end).padStart(end) + '│'.padStart(TARGET_WIDTH).repeat(names.length - 1 - index);
     })
     .reverse();
 }
@@ -232,7 +232,6 @@ export function describeClaims({ verdict, claims, notApplicable, finding }: CapC
   }
 }
 
-/** `71%`, or a dot if there is no number. */
 export function percent(share: number | undefined): string {
   return share === undefined ? NO_VALUE : `${Math.round(100 * share)}%`;
 }
@@ -258,7 +257,6 @@ export function describeEffort(report: CapReport): string {
   ].join(', ');
 }
 
-/** The verdicts that keep a table from passing, with their labels. */
 const PROBLEM_LABELS = { broken: 'Broken', unknown: 'Undecided', 'not tested': 'Not tested' } as const;
 
 export interface ProblemCell {

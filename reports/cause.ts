@@ -165,7 +165,7 @@ function describeResponse(scene: Scene): string | undefined {
   return `${node} responded${node === nodeOf(culprit) ? '' : ` to the client of ${nodeOf(culprit)}`} at ${when}.`;
 }
 
-/** Minutes and a hundred faults may lie between a write and a read, so the faults of one family are only counted. */
+/** A hundred faults may lie between a write and a read, so the faults of one family are only counted. */
 function describeOtherFaults(faults: readonly FaultRecord[], { missed }: Scene, riskPeriod: Period): string {
   const count = `${plural(faults.length, 'more fault')} ${faults.length === 1 ? 'was' : 'were'} active`;
   // The viewer lists only the faults of one operation, so the sentence must name its own period.

@@ -54,7 +54,6 @@ interface TraceEvent extends Track {
   readonly args?: object;
 }
 
-/** Gives tracks their numbers, and collects the events that name them. */
 class Tracks {
   readonly names: object[] = Object.entries(GROUPS).map(([name, pid]) => ({
     ph: 'M',
@@ -109,7 +108,6 @@ function render(record: RunRecord): string {
   return `${JSON.stringify({ traceEvents: [...tracks.names, ...timed], metadata })}\n`;
 }
 
-/** The test itself, its faults, and the problems that have a place in time. */
 function periodEvents(record: RunRecord): TraceEvent[] {
   const { results } = record;
   const { durationNs, summary } = results;
@@ -137,9 +135,9 @@ function periodEvents(record: RunRecord): TraceEvent[] {
       : { pid: GROUPS.Problems, cat: 'problem', name: problemSentence(problem), window, args };
   });
   return [test, ...faults, ...problems].flatMap(
-    ({ window: [from, to], args, ...event }, place): TraceEvent[] => [
-      { ph: 'b', ...event, tid: event.pid, id: place + 1, ts: from, args },
-      { ph: 'e', ...event, tid: event.pid, id: place + 1, ts: to },
+    ({ window: [from, to], args, ...event }, index): TraceEvent[] => [
+      { ph: 'b', ...event, tid: event.pid, id: index + 1, ts: from, args },
+      { ph: 'e', ...event, tid: event.pid, id: index + 1, ts: to },
     ],
   );
 }
@@ -158,7 +156,7 @@ function operationEvents({ plan, results, history }: RunRecord, tracks: Tracks):
 /** A flow needs a slice at each end, so sending and arrival take one nanosecond. A lost message has no flow. */
 function messageEvents(trace: TracePart | undefined, tracks: Tracks): TraceEvent[] {
   return (trace?.items ?? []).flatMap(
-    ({ kind, node, to, type, time, end, fate, content }, place): TraceEvent[] => {
+    ({ kind, node, to, type, time, end, fate, content }, index): TraceEvent[] => {
       if (kind !== 'message') return [];
       const at = (where: string, ts: number): Omit<TraceEvent, 'ph'> => ({
         cat: 'message',
@@ -170,9 +168,9 @@ function messageEvents(trace: TracePart | undefined, tracks: Tracks): TraceEvent
       if (fate !== DELIVERED || to === undefined || end === undefined) return [sent];
       return [
         sent,
-        { ph: 's', ...at(node, time), id: place + 1 },
+        { ph: 's', ...at(node, time), id: index + 1 },
         { ph: 'X', ...at(to, end), dur: 1, args: { from: node } },
-        { ph: 'f', ...at(to, end), id: place + 1, bp: 'e' },
+        { ph: 'f', ...at(to, end), id: index + 1, bp: 'e' },
       ];
     },
   );

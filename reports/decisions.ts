@@ -37,7 +37,6 @@ export interface Collisions {
   readonly slots: number;
 }
 
-/** Order of the known kinds; all others follow them. */
 const ORDER = ['fast', 'classic', 'recovered'];
 
 type Logs = Readonly<Record<string, readonly LogEntry[]>>;

@@ -39,7 +39,7 @@ export function frequentErrors({ checks }: RunResults): string {
   return quoted.slice(0, ERRORS.named).join(', ');
 }
 
-/** `9,000 operations succeeded during faults, 2,000 between them and 139 after`. Empty for an unchecked run. */
+/** `9,000 successes during faults, 2,000 between them, 139 after them`. Empty for an unchecked run. */
 export function describeService(record: RunRecord): string {
   const { service } = record.results;
   if (service === undefined) return '';
@@ -60,10 +60,7 @@ export function describeService(record: RunRecord): string {
   return `${served}; stalled for ${span(stalledNs)}${prolongedNs > 0 ? `, so ${prolonged}` : ''}`;
 }
 
-/**
- * Lists the claims that have this label. `brief` only names them. `whole` adds the reasons: `"a", "b" (needs --workload
- * kv); "c" (no data moved)`.
- */
+/** `brief` only names the claims. `whole` adds the reasons: `"a", "b" (needs --workload kv); "c" (no data moved)`. */
 export function listOpenClaims(
   { claims }: RunResults,
   word: 'NOT TESTED' | 'NOT CLAIMED',

@@ -227,11 +227,7 @@ function passLines(report: ExplorationReport, room: number): string[] {
   ];
 }
 
-/**
- * The tested claims, each with its faults. A search can have dozens of fault types, so many are only counted.
- *
- * @param countsRuns whether to add the number of runs, and begin with the claim that the fewest have tested
- */
+/** The tested claims with their faults. `countsRuns` adds the number of runs, and puts the least tested first. */
 function testedLines({ claims = [] }: ExplorationReport, room: number, countsRuns = false): string[] {
   const tested = claims.filter(({ runs }) => runs > 0);
   if (countsRuns) tested.sort((a, b) => a.runs - b.runs);
@@ -326,7 +322,6 @@ function runsWords({ runs, seeds }: RunGroup): string {
   return `${plural(runs, 'run')}, ${seeds.length === 1 ? 'seed' : 'seeds'} ${seeds.join(', ')}${more}`;
 }
 
-/** Why the whole search is unknown, and what to do. */
 function unknownWords(report: ExplorationReport): string {
   const { runs, planned, interrupted, harnessFailures, neverJudged, thin, unknown } = report;
   if (report.clientBug !== undefined) return report.clientBug;
@@ -371,7 +366,6 @@ function nextStepLines(report: ExplorationReport, room: number): string[] {
   ];
 }
 
-/** Simulated time, and how many times faster than real time it passed. */
 function speedWords({ simulatedMs, elapsedMs }: ExplorationState): string {
   const times = Math.round(simulatedMs / Math.max(1, elapsedMs));
   if (times < 2) return `${formatDuration(simulatedMs)} simulated`;

@@ -119,7 +119,7 @@ function table(columns: readonly string[], rows: readonly (readonly string[])[])
   return [line(columns), `|${'---|'.repeat(columns.length)}`, ...rows.map(line)].join('\n');
 }
 
-/** A fenced code block. The fence is longer than any run of backticks in the text. */
+/** The fence is longer than any run of backticks in the text, so the text cannot end the block. */
 export function codeBlock(text: string): string {
   const longest = [...text.matchAll(/`+/g)].reduce((most, [run]) => Math.max(most, run.length), 2);
   const fence = '`'.repeat(longest + 1);

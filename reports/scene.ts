@@ -126,7 +126,6 @@ export function labelCall(call: Call, labels: Problem['labels']): string {
   return labels?.[call.invoke.index] ?? callWords(call);
 }
 
-/** Nanoseconds since the start of the test. */
 export function timeOf(moment: Moment, { plan, results }: Pick<Run, 'plan' | 'results'>): number {
   if (typeof moment === 'number') return moment;
   return (moment.logged - (results.startedMs ?? Date.parse(plan.started))) * NANOS_PER_MS;

@@ -38,14 +38,13 @@ export function selectReportedRun(record: ReportedRun): ReportedRun {
     const isSameFailure =
       valid === false && diagnosis.checker === findDecidingCheck(record.results, false)?.kind;
     if (!isSameFailure) return withoutDiagnosis(record);
-    if (isDiagnosed(record, diagnosis)) return record;
+    if (isDescribedBy(record, diagnosis)) return record;
     const { shrunk } = record;
-    const isStored = shrunk !== undefined && isDiagnosed(shrunk, diagnosis);
+    const isStored = shrunk !== undefined && isDescribedBy(shrunk, diagnosis);
     return joinRuns(isStored ? shrunk : sketchRun(record, diagnosis), diagnosis, record);
   });
 }
 
-/** The run in which a shrunk failure was found, as its own page shows it. */
 export function selectOriginalRun(record: RunRecord): ReportedRun {
   return { ...withoutDiagnosis(record), isOriginal: true };
 }
@@ -60,15 +59,14 @@ export function buildOriginalModel(run: ReportedRun): RunModel {
   return buildRunModel(run.original ?? run);
 }
 
-/** A shrunk run takes its fault settings from the repro, because its own results do not list them. */
+/** The fault settings of a shrunk run are those that its repro lists. */
 export function countReportedFaults(run: ReportedRun): RunFaults {
   const { faults } = buildRunModel(run);
   const shrunk = run.original && buildRunModel(run.original).shrunk;
   return shrunk === undefined ? faults : { ...faults, settings: shrunk.faults.settings };
 }
 
-/** Whether the diagnosis describes this very run. */
-function isDiagnosed({ history, results }: RunRecord, diagnosis: Diagnosis): boolean {
+function isDescribedBy({ history, results }: RunRecord, diagnosis: Diagnosis): boolean {
   const isInHistory = ({ index, time, type, f }: Operation): boolean => {
     const entry = history.at(index);
     return entry?.time === time && entry.type === type && entry.f === f;

@@ -43,7 +43,6 @@ export interface ProblemGroup {
   readonly foundBy: string;
   readonly kind: string;
   readonly valid: Validity;
-  /** Whether these problems count for the run's verdict. */
   readonly decides: boolean;
   readonly problems: readonly Problem[];
 }
@@ -59,7 +58,6 @@ export interface Story {
   readonly cause: readonly string[];
   /** Whether experiments have proved the cause. If not, it only lists the faults at the time. */
   readonly isProved: boolean;
-  /** The run that the problem and its scene belong to. */
   readonly run: ReportedRun;
   /** Present if that run is the result of shrinking. */
   readonly diagnosis?: Diagnosis;

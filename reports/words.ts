@@ -23,7 +23,6 @@ const WHOLE_RUN_SHARE = 0.9;
 export interface VerdictWords {
   readonly word: 'PASS' | 'FAIL' | 'UNKNOWN';
   readonly meaning: string;
-  /** Exit code of the command that made the run. */
   readonly exitCode: number;
 }
 
@@ -186,7 +185,6 @@ export function claimsInOrder({ claims }: Pick<RunResults, 'claims'>): ClaimResu
   return claims.toSorted((left, right) => rank(left) - rank(right));
 }
 
-/** `12.345 s`. */
 export function seconds(nanos: number): string {
   return `${(nanos / NANOS_PER_SECOND).toFixed(3)} s`;
 }

@@ -16,7 +16,7 @@ export const CANDIDATES = {
   draw: (_kind: string, nodes: readonly NodeId[], random: Random, aim = 'all') => drawAim(nodes, random, aim),
 };
 
-/** The application, and those of the candidates that are of this group. Returns a sentence if there are none. */
+/** The application, and the candidates that belong to this group. */
 export function findCandidates(
   group: 'instances' | 'databases',
   candidates: readonly NodeId[],
@@ -30,7 +30,6 @@ export function findCandidates(
     : `it is aimed at none of the ${group}, ${application[group].join(' ')}`;
 }
 
-/** The fault of another family, on one node. */
 export function aimAtNode(family: FaultFamily, node: NodeId, ledger: FaultLedger): Promise<Fault | string> {
   const plan = family.plan(node, ledger.cluster.nodes, createRandom(node));
   return family.aim(plan, ledger);

@@ -17,10 +17,10 @@ import { findCandidates } from './aim.ts';
 
 type Kind = StatementTrouble['kind'];
 
-/** With every statement late, requests would keep their order. Races need some to overtake others. */
+/** Only some statements are delayed, because a race needs one request to overtake another. */
 const PERCENT: Range = [15, 50];
 const DELAY_MS: Range = [20, 150];
-/** How many replies each type of commit loses. On a busy machine, the first ones often belong to last attempts. */
+/** The proxy drops this many replies to each type of commit, because the first ones may not be followed by a retry. */
 const LOST_REPLIES = 4;
 /** An application that connects on demand may not have connected yet when an early fault ends. */
 const FIRST_CONNECTION = { withinMs: 3000, everyMs: 100 };
@@ -104,8 +104,7 @@ export const statements = defineFamily({
       confirm: () =>
         Promise.resolve(maskedBecause('the proxies count the affected statements until the fault ends')),
       async conclude() {
-        // The proxies first read their catalogs, which can take most of the planned time. The fault lasts that much
-        // longer.
+        // The fault is extended by the time that the proxies took to read their catalogs.
         const plannedEnd = time.now();
         const earliestEnd = plannedEnd + armedAt - injectedAt;
         const latestRetryEnd = plannedEnd + EXTENSION_FACTOR * (plannedEnd - injectedAt);

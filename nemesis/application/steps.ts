@@ -23,7 +23,6 @@ const GAP_MS = [10, 100] as const;
 /** A step goes on by itself after this long, in case its release is lost. */
 const HOLD_MS_MAX = 10_000;
 
-/** Holds one step after another, on each of the nodes. */
 function repeatAtSteps(
   kind: string,
   nodes: readonly NodeId[],
@@ -67,7 +66,6 @@ function repeatAtSteps(
   };
 }
 
-/** Injects another fault while the node is inside a step. */
 function onceAtStep(inner: Fault, node: NodeId, application: Application): Fault {
   let release: (() => Promise<void>) | undefined;
   const missed = maskedBecause(`${node} reached no step within ${AWAIT_STEP_MS.once} ms`);

@@ -102,10 +102,7 @@ async function drifts(
   return undefined;
 }
 
-/**
- * The index of the offset that the sample matches, or -1. Undefined if the response was too slow to distinguish offsets
- * that differ by `stepMs`.
- */
+/** The index of the matching offset, or -1. Undefined if the sample is too imprecise for a step of `stepMs`. */
 function matchOffset(
   { ahead, errorMs }: Sample,
   offsets: readonly number[],
@@ -145,10 +142,7 @@ async function isSkewed(node: NodeId, faultSkew: ClockSkew, expected: Expected):
   return conclusive < samplesNeeded ? undefined : false;
 }
 
-/**
- * Milliseconds between two samples. If the gap plus the time of an answer is exactly one period, every sample shows the
- * same value. So the gap grows with each round.
- */
+/** The gap grows with each round, because samples that are exactly one period apart all show the same offset. */
 function sampleGapMs(samples: number, { strobe }: ClockSkew): number {
   const { everyMs } = strobe ?? { everyMs: WATCH_MS.least };
   return everyMs * (GAP_FACTOR + GAP_FACTOR_STEP * Math.floor(samples / ROUND_SAMPLES));

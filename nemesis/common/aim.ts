@@ -122,7 +122,6 @@ export function drawNodes(aim: string, nodes: readonly NodeId[], random: Random)
   return size === undefined ? parseNodeNames(aim, nodes) : random.shuffle(nodes).slice(0, size(nodes.length));
 }
 
-/** Draws a node spec, unless one is given, and its nodes. Throws a UsageError when the given spec is invalid. */
 export function drawAim(
   nodes: readonly NodeId[],
   random: Random,
@@ -145,7 +144,6 @@ export function drawAimAtLeader(
   return { aim: 'leader', nodes: [random.pick(nodes)] };
 }
 
-/** The running nodes for the result of `drawAimAtLeader`. */
 export async function findVictims(
   { aim, nodes }: ReturnType<typeof drawAim>,
   ledger: FaultLedger,

@@ -28,7 +28,6 @@ export class BackgroundLoop {
     return this.#failure;
   }
 
-  /** Starts the loop. Later calls do nothing. */
   start(): Promise<void> {
     this.#running ??= this.#run();
     return Promise.resolve();

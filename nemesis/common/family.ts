@@ -22,7 +22,6 @@ interface Plan<P extends Json> extends FaultPlan {
 }
 
 interface Declaration<P extends Json> extends Omit<FaultFamily, 'parametersProblem' | 'plan' | 'aim'> {
-  /** The schema of the parameters, or a function if it depends on the kind. */
   readonly parameters: z.ZodType<P> | ((kind: string) => z.ZodType<P>);
   readonly draw: (kind: string, nodes: readonly NodeId[], random: Random, aim?: string) => P;
   readonly aim: (plan: Plan<P>, ledger: FaultLedger) => Promise<Fault | string>;
@@ -69,7 +68,6 @@ export function withKinds(family: FaultFamily, more: FaultFamily): FaultFamily {
   };
 }
 
-/** The description and the effect of a fault that puts each of its nodes into one state, such as `killed`. */
 export function inState(
   nodes: readonly NodeId[],
   state: string,
@@ -99,7 +97,6 @@ export function percent(share: number): string {
   return `${Math.round(100 * share)}%`;
 }
 
-/** Picks the length of each phase, for this many rounds. */
 export function drawRounds<Phase extends string>(
   random: Random,
   count: number,
@@ -125,7 +122,6 @@ type NodeParameters = readonly NodeId[] | { readonly nodes: readonly NodeId[]; r
 
 interface NodeDeclaration<P extends Json & NodeParameters> extends Omit<Declaration<P>, 'aim'> {
   readonly states: readonly NodeState[];
-  /** Strikes these nodes. Returns a sentence when the fault cannot apply. */
   readonly strike: (nodes: readonly NodeId[], plan: Plan<P>, ledger: FaultLedger) => Fault | string;
 }
 

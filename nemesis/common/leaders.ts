@@ -23,7 +23,6 @@ export function awaitLeader(
   });
 }
 
-/** Waits until a step of the loop has attacked a leader, and returns what its probe has seen. */
 export async function confirmFirstAttack(
   loop: BackgroundLoop,
   seen: () => Confirmation | undefined,

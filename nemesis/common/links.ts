@@ -8,7 +8,6 @@ import { isInOutage } from './outage.ts';
 
 export const LINKS_HIDDEN = 'other faults hold all of its links';
 
-/** Confirmed if the simulator's record shows each of these links in the expected state. */
 export function confirmByRecord(
   links: readonly Link[],
   state: string,
@@ -53,7 +52,6 @@ export const LONG_DELAY_MS = 150;
 /** The longest time that a message waits in the queue of a rate-limited link, in milliseconds. */
 const QUEUE_MS = 1000;
 
-/** Milliseconds until every message that these conditions delay on the link has arrived. */
 export function longestDelayMs(link: Link, conditions: readonly Condition[]): number {
   const { delayMs = 0, jitterMs = 0, reorder, rate } = effectOf('links', link, conditions);
   return delayMs + jitterMs + (reorder?.byMs ?? 0) + (rate === undefined ? 0 : QUEUE_MS);

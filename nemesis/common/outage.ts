@@ -5,10 +5,7 @@ import { oneAtATime, settleAll } from '../../harness/base/settle.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { perRun } from './family.ts';
 
-/**
- * Paused nodes can be killed too. A fault that kills all nodes must spare none, because one survivor can hide that
- * the others forgot something.
- */
+/** Includes paused nodes, because one survivor of a kill can hide that the others have lost data. */
 export const ALIVE: readonly NodeState[] = ['running', 'paused'];
 
 /** The nodes that one fault holds down. */
@@ -53,7 +50,6 @@ export function countTakedowns(node: NodeId, ledger: FaultLedger): number {
   return getEntry(node, ledger).takedowns;
 }
 
-/** Notes that a fault starts these nodes in the background, until `started` settles. */
 export function noteStarting(nodes: readonly NodeId[], started: Promise<unknown>, ledger: FaultLedger): void {
   for (const node of nodes) {
     const entry = getEntry(node, ledger);
@@ -69,7 +65,6 @@ export function listPendingStarts(nodes: readonly NodeId[], ledger: FaultLedger)
   return nodes.flatMap((node) => getEntry(node, ledger).starting ?? []);
 }
 
-/** Starts a node that is down, for a fault that does not hold it in an outage. */
 export function startIfDown(node: NodeId, ledger: FaultLedger): Promise<void> {
   return actInTurn(node, ['down'], ledger, () => ledger.restart(node));
 }

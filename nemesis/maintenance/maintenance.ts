@@ -17,7 +17,6 @@ import { RepeatingFault } from '../common/repeating-fault.ts';
 
 const ANY = 'any';
 const EVERY_MS = [100, 1000] as const;
-/** How long the end of the fault waits for a first action to complete. */
 const FIRST_ACTION_MS = 1500;
 
 interface Job {

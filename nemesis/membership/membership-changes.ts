@@ -24,7 +24,6 @@ export class MembershipChanges {
   readonly #ledger: FaultLedger;
   readonly #changes: MembershipChange[];
   readonly #loop: BackgroundLoop;
-  /** The number of requests so far. It picks the next node to ask. */
   #requests = 0;
   #isRequestPending = false;
   #leaderHint: NodeId | undefined;

@@ -95,7 +95,6 @@ class MemberSwap {
     return new MembershipChanges(this.#ledger, changes, isDead ? undefined : shutDown);
   }
 
-  /** Tells the ledger that a dead member does not answer. */
   #markDead(node: NodeId, isDead: boolean): void {
     if (isDead === this.#isMarkedDead || !this.#swap.dies) return;
     this.#isMarkedDead = isDead;
@@ -125,7 +124,6 @@ function createFault(kind: string, swap: Swap, description: string, ledger: Faul
   };
 }
 
-/** Returns the given node or the leader, if it can leave; a sentence otherwise. */
 async function findLeaver(node: NodeId | null, ledger: FaultLedger): Promise<{ node: NodeId } | string> {
   const leaver = node ?? (await ledger.leader());
   if (leaver === undefined) return NO_LEADER;

@@ -118,7 +118,6 @@ class Rejoin extends RepeatingFault<{ node: NodeId; group: MemberGroup }> {
   }
 }
 
-/** Returns a sentence if the node cannot leave now. */
 export function leaveAndRejoin(node: NodeId, ledger: FaultLedger): Fault | string {
   const group = ledger.cluster.system?.operator?.findGroup(node);
   if (group === undefined) return `the role of ${node} has no \`members\``;

@@ -43,7 +43,6 @@ const UNHINDERED_WAIT_MS = 15_000;
 const DECISION_MS = 3000;
 const TURNS_DRAWN = 4;
 
-/** How long each phase of a round lasts. */
 const PHASES = {
   /** The second leader tries to remove the first. */
   changeMs: [150, 500],
@@ -70,7 +69,6 @@ interface RivalPlan extends RivalDraws {
   readonly wanted: readonly NodeId[];
 }
 
-/** Repeats the rounds, and restores the members after each. */
 class Rivals extends RepeatingFault<RivalPlan> {
   readonly #cuts = new Cuts(this.ledger);
   #delay: Condition | undefined;
@@ -148,7 +146,6 @@ class Rivals extends RepeatingFault<RivalPlan> {
       await this.loop.pause(turn.leadMs);
   }
 
-  /** Asks this leader to remove a node until it has done so or time is up. */
   async #remove(node: NodeId, leader: NodeId, limitMs: number): Promise<void> {
     let asked: Promise<Reply> | undefined;
     await this.loop.poll(limitMs, POLL_MS, async () => {
@@ -190,7 +187,6 @@ class Rivals extends RepeatingFault<RivalPlan> {
     this.#delay = undefined;
   }
 
-  /** Brings back the original members, removes all others, and confirms that with the nodes. */
   protected async restore(): Promise<Confirmation> {
     await this.#restoreNetwork();
     const { nodes } = this.ledger.cluster;
@@ -214,7 +210,6 @@ function hasUnhealthyMember(ledger: FaultLedger): boolean {
   return ledger.members().some((node) => !healthy.includes(node));
 }
 
-/** Returns the reason if the cluster does not allow the fault. */
 export function rivalChanges(draws: RivalDraws, ledger: FaultLedger): Fault | string {
   const { cluster, membership } = ledger;
   if (membership === undefined) return 'the target does not say how its members are changed';

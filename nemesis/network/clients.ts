@@ -37,7 +37,6 @@ async function isUnreachable(node: NodeId, ledger: FaultLedger): Promise<Observa
   const asked = cluster.time.now();
   if (!(await probeHealth(cluster, node, ANSWER_MS))) return undefined;
   const tookMs = (cluster.time.now() - asked) / NANOS_PER_MS;
-  // A slow node needs a longer timeout, or its clients would get no answer in any case.
   return !(await reaches(node, ledger, Math.max(SILENCE_MS, SLOW_TIMEOUT_FACTOR * tookMs)));
 }
 

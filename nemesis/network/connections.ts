@@ -26,16 +26,11 @@ import { defineNodeFamily, drawWhole, mapValues, perRun, type Range } from '../c
 import { isInOutage } from '../common/outage.ts';
 import { sum } from '../../harness/base/collections.ts';
 
-/**
- * How long the counts are observed. A sender gives up on a silent connection after a few seconds
- * (harness/node/network/peer-connection.ts).
- */
+/** A sender gives up on a silent connection only after a few seconds (harness/node/network/peer-connection.ts). */
 const CONFIRM_MS = 8000;
 const RECONNECT_MS = 3000;
-/** How long to keep closing connections until a receiver misses a close. */
 const MISSED_CLOSE_MS = 4000;
 const RECHECK_MS = 60;
-/** This many observations in a row must show the missed close. */
 const OBSERVATIONS_NEEDED = 2;
 const WAITS_DRAWN = 8;
 
@@ -55,10 +50,8 @@ interface Kind {
   readonly make: (links: readonly Link[], parameters: ConnectionParameters, ledger: FaultLedger) => Actions;
 }
 
-/** A node's counters for its connections with one peer. */
 type PeerConnections = NonNullable<Awaited<ReturnType<typeof probeConnections>>>[NodeId];
 
-/** Why a connection ended, from the sender's view. */
 type ConnectionEnd = keyof PeerConnections['out']['ended'];
 
 type Actions = Pick<Fault, 'inject' | 'confirm' | 'heal'>;
@@ -94,7 +87,6 @@ function isEndedByOthers(link: Link, ownLinks: readonly Link[], ledger: FaultLed
   );
 }
 
-/** Observes the counts until every open link shows the fault. */
 async function confirmByCounts(
   links: readonly Link[],
   ledger: FaultLedger,
@@ -174,7 +166,6 @@ function breakRepeatedly(
   };
 }
 
-/** Asks the senders to close these connections in the normal way. */
 async function hangUpAll(links: readonly Link[], cluster: Cluster): Promise<void> {
   await Promise.all(links.map((link) => hangUp(cluster, link, ANSWER_MS)));
 }

@@ -16,7 +16,6 @@ const PINGS = 5;
 const ROUNDS = 10;
 /** A link that carried this many rounds must show damage. At the lowest rate, 1 in 1,000 shows none by chance. */
 const CONCLUSIVE_ROUNDS = 30;
-/** Milliseconds between two rounds, enough to reconnect. */
 const ROUND_GAP_MS = 60;
 
 /** How many damaged frames the receiver of each link has counted; undefined where it does not answer. */

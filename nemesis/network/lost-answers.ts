@@ -40,7 +40,6 @@ function confirmFromTally(
   return confirmedIf(struck > 0, evidence);
 }
 
-/** Returns a sentence if the cluster has no proxies for clients. */
 export function createProxyFault(requested: ClientTrouble, { cluster }: FaultLedger): Fault | string {
   const { entries = [], troubles } = cluster.system ?? {};
   if (troubles === undefined)

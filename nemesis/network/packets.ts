@@ -28,9 +28,7 @@ const PINGS_MAX = 100;
 const ON_TIME_MS = 120;
 /** The most attempts. Pings are sent again while fewer than half of the links gave counts. */
 const TRIES = 5;
-/**
- * All pings leave at once, so one stall of a real machine makes them all late. The probe is repeated to rule that out.
- */
+/** All pings leave at once, so one stall of a real machine makes them all late. Repeats rule that out. */
 const BURSTS_MAX = 3;
 const HELD_BACK_MS: Range = [150, 400];
 /** How much a fraction may differ by chance when nearly all messages are affected. */
@@ -65,7 +63,6 @@ const PARAMETERS = z.strictObject({
 type PacketParameters = z.infer<typeof PARAMETERS>;
 
 const NONE: Shares = { lost: 0, doubled: 0, late: 0 };
-/** The lowest fractions that are drawn. */
 const LEAST: Shares = { lost: 0.2, doubled: 0.3, late: 0.3 };
 const MOST: Shares = { lost: 0.7, doubled: 1, late: 0.8 };
 /** Low enough for some messages to arrive between two broken connections. */
@@ -115,7 +112,6 @@ function describe({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters
     .join(', ');
 }
 
-/** The expected fractions under these conditions, averaged over the links. `slowestMs` is the longest delay. */
 function predictMean(
   links: readonly Link[],
   conditions: readonly Condition[],
@@ -146,10 +142,7 @@ function predictLink(
   };
 }
 
-/**
- * The effects in which this many pings can distinguish `expected` from `alternative`. While other faults are active,
- * the difference may be too small.
- */
+/** The effects that this many pings can show. Under other faults, the two predictions may be too close. */
 function significantEffects(
   asked: Shares,
   expected: Shares,

@@ -6,7 +6,6 @@ import { allLinks, linkName, type Link } from '../../harness/cluster/cluster.ts'
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 
-/** Cuts all links between groups, in both directions. */
 export function split(groups: readonly (readonly NodeId[])[]): Link[] {
   const groupIndex = new Map(groups.flatMap((group, index) => group.map((node) => [node, index] as const)));
   return allLinks(groups.flat()).filter(({ from, to }) => groupIndex.get(from) !== groupIndex.get(to));
@@ -28,7 +27,6 @@ export function bridge(nodes: readonly NodeId[]): Link[] {
   return halves(rest);
 }
 
-/** Up to this many nodes, `majoritiesRing` builds an exact ring. In larger clusters it draws the links, for variety. */
 const EXACT_RING_MAX = 5;
 /** Attempts to draw a ring in which no two nodes see the same majority. */
 const RINGS_MAX = 100;

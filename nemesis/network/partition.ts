@@ -134,10 +134,7 @@ async function resolveLinks(kind: string, drawn: Parameters, ledger: FaultLedger
   return split([[...struck, ...others.slice(0, peers)], others.slice(peers)]);
 }
 
-/**
- * Confirms that the links are silent. Waits longer where other faults delay messages, and leaves out links that
- * would have no connection in any case.
- */
+/** Waits longer where other faults delay messages, and skips links that would be unconnected anyway. */
 export async function confirmSilence(links: readonly Link[], ledger: FaultLedger): Promise<Confirmation> {
   const conditions = ledger.conditions();
   const live = liveLinks(links, ledger);

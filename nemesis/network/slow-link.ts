@@ -65,10 +65,7 @@ async function confirmSlow(
   return confirmedIf(silent > 0 && late > 0, evidence);
 }
 
-/**
- * The time of the fastest ping, or Infinity if none arrives. A busy machine slows single pings, so they are repeated
- * until one beats `goalMs`.
- */
+/** Infinity if no ping arrives. A busy machine slows single pings, so they repeat until one beats `goalMs`. */
 async function timeFastest(links: readonly Link[], goalMs: number, ledger: FaultLedger): Promise<number> {
   let fastestMs = Infinity;
   for (let tries = 0; tries < TRIES && fastestMs >= goalMs; tries++) {

@@ -13,17 +13,12 @@ import {
 } from '../common/links.ts';
 import { percent } from '../common/family.ts';
 
-/** Pings on each link, and their least size. */
 const PINGS = 40;
 const PING_BYTES = 1000;
 /** Extra time for the pings beyond what the rate predicts, because the program's own messages share the link. */
 const MARGIN_MS = 1500;
-/** How often pings are repeated while none arrives. */
 const TRIES = 3;
-/**
- * The lowest fraction of late pings during the fault, and the highest afterwards. With a deadline at half of the
- * expected time, half of the pings are late.
- */
+/** The least share of late pings during the fault, where half are expected, and the most after it. */
 const LATE = { least: 0.25, most: 0.1 };
 
 /** Sends enough pings to saturate this rate, and counts the late ones. */
@@ -73,7 +68,6 @@ async function confirmLateness(
   return { confirmed: false, evidence: `${evidence}nobody answered` };
 }
 
-/** Confirmed when enough pings are late. The deadline is half the time that the whole batch needs at this rate. */
 export function confirmRateLimited(
   links: readonly Link[],
   rate: number,

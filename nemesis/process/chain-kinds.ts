@@ -20,16 +20,12 @@ const BRIEFLY_MS: Range = [0, 10];
 const SOON_MS: Range = [10, 600];
 /** Long enough for the others to go on without the node. */
 const LONG_MS: Range = [300, 2500];
-/** Time for an election. */
-const SUCCESSION_MS = 3000;
+const ELECTION_MS = 3000;
 
 /** Long enough for a node to give up on its peers and act alone. */
 const ALONE_MS: Range = [2000, 3500];
 
-/**
- * A kill keeps all writes, so it matters between two changes of files. A power failure matters once a peer or a client
- * relies on a write.
- */
+/** A kill matters between two changes of files. A power failure matters once others rely on a write. */
 const NEW_MOMENTS: Readonly<Record<'killed' | 'torn', readonly MomentClass[]>> = {
   killed: ['compaction', 'compaction', 'disk', 'disk', 'disk', 'send'],
   torn: ['compaction', 'disk', 'send', 'send', 'answer'],
@@ -135,7 +131,7 @@ const KINDS = {
       const leader = await chain.crashOne(await chain.candidates(true), drawTrigger(random));
       // From 0 to 28, and mostly small.
       const later = (): number => Math.floor(30 ** random.next()) - 1;
-      await crashInTurn(chain, leader, () => ({ on: ['lead'], patienceMs: SUCCESSION_MS, later: later() }));
+      await crashInTurn(chain, leader, () => ({ on: ['lead'], patienceMs: ELECTION_MS, later: later() }));
     },
   },
   'then-next': {
@@ -151,7 +147,7 @@ const KINDS = {
     words: 'if possible when it has replaced or removed a file, and restarts at once',
     async steps(chain) {
       const { random } = chain;
-      // The file with the vote is replaced all the time. Without `later`, it would always come before the snapshot.
+      // A vote's file is replaced far more often than the snapshot, so the first such moment must not always be taken.
       const isImmediate = random.chance(0.5);
       const later = random.pick([0, 0, 1, 2, 8]);
       await crashFirst(chain, { ...COMPACTION, ...(isImmediate && { meanMs: 0 }), later });

@@ -22,8 +22,7 @@ const REST_MS: Range = [100, 900];
 const MEAN_MS = [10, 30, 100, 300];
 /** How long a node that has just started may still die of the ambush for its start. */
 const STARTED_MS = 30;
-/** Time in which a runtime reports a death. */
-const REPORTED_MS = 2000;
+const DEATH_REPORT_MS = 2000;
 const POLL_MS: Range = [10, 20];
 const STEPS_SHOWN = 12;
 export const EVERY_MOMENT: readonly MomentClass[] = ['answer', 'send', 'disk', 'compaction', 'point'];
@@ -36,7 +35,6 @@ export interface CrashTrigger {
   readonly later?: number;
   /** Mean time until a node dies; default: drawn. 0 takes the first such moment. */
   readonly meanMs?: number;
-  /** See `Ambush.except`. */
   readonly except?: readonly string[];
 }
 
@@ -175,7 +173,6 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     return this.#summarize() ?? { confirmed: false, evidence: `no node died within ${FIRST_CRASH_MS} ms` };
   }
 
-  /** Ends the waiting, and reports what has happened. */
   async conclude(): Promise<Confirmation & { readonly nodes: NodeId[] }> {
     await this.stop();
     return {
@@ -217,7 +214,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
       await this.ledger.restart(node);
       await time.doze(STARTED_MS, died);
     } catch (error) {
-      await time.doze(REPORTED_MS, died);
+      await time.doze(DEATH_REPORT_MS, died);
       if (!died.aborted) throw error;
     } finally {
       await crashes.callOff(node, ambush);
@@ -256,7 +253,6 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     this.#log.push(isSeen ? text : `no probe saw that ${text}`);
   }
 
-  /** Waits until the time is up, the bell rings or the fault is over. */
   async #doze(ms: number, bell: Bell): Promise<void> {
     this.#wakeUp = bell;
     if (!this.#isOver) await this.ledger.cluster.time.doze(ms, bell);

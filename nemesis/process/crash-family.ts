@@ -20,7 +20,6 @@ export interface Crash {
   /** Completes the sentence "n1 was …", such as `killed`. */
   readonly word: string;
   readonly by?: NonNullable<FaultEffect['by']>;
-  /** The states in which this cause can kill a node. */
   readonly states: readonly NodeState[];
   /** Calls `isDead` as soon as the node is down, if it has more to do after that. */
   readonly die: (node: NodeId, cluster: FullCluster, isDead?: () => void) => Promise<void>;

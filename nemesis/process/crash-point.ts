@@ -22,7 +22,6 @@ const WATCHED_MS = 200;
 /** The kind that picks one of the points that the node passes, instead of naming one. */
 const ANY = 'any';
 
-/** The point at which this node is to die; undefined when it passes none. */
 async function choosePoint(
   node: NodeId,
   kind: string,
@@ -60,8 +59,7 @@ function createCrashFault(
     await cluster.crashes.arm(node, { name: points.get(node) ?? '', passes });
     passesBefore.set(node, await countPasses(node));
   };
-  // False if the node has passed its point often enough and still runs. Undefined if it has not, or another fault has
-  // killed it.
+  // False if the node has survived its point. Undefined if it has not got there, or another fault has killed it.
   const hasDied = async (node: NodeId, withinMs: number): Promise<Observation> => {
     if (countTakedowns(node, ledger) !== takedownsBefore.get(node)) return undefined;
     if (await eventually(cluster.time, withinMs, () => isDown(node, cluster))) return true;

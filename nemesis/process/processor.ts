@@ -23,10 +23,7 @@ const COMPUTED_MS = { least: 5, most: 60 };
 const ANSWER_MS = 10_000;
 /** The node's share of a processor: from too little for almost anything, to enough for a light load. */
 const SHARE = { least: 0.05, most: 0.25 };
-/**
- * The part of the expected slowdown that must show. The first time slice comes at once, so a short computation is
- * slowed less.
- */
+/** Only this part of the slowdown must show, because a computation gets its first time slice at once. */
 const SLOWDOWN_SHARE_MIN = 0.6;
 /** How long the slowdown may take to show: schedulers hand out shares unevenly. */
 const CONFIRM_MS = 2000;

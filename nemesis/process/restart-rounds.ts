@@ -18,10 +18,8 @@ import type { FlapCycle } from '../common/flapping.ts';
 import { ALIVE, createOutage, isInOutage } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
-/** How many rounds confirm the fault, and how long to wait for them. */
-const ROUNDS = 2;
-const ROUNDS_MS = 20_000;
-/** The length of a round that has no node to restart. */
+const ROUNDS_TO_CONFIRM = 2;
+const CONFIRM_MS = 20_000;
 const EMPTY_ROUND_MS = 20;
 
 export interface RestartPlan {
@@ -29,7 +27,6 @@ export interface RestartPlan {
   readonly groups: readonly (readonly NodeId[])[];
   /** For each round, how long its nodes are down, and how long all nodes are up afterwards. */
   readonly beats: readonly FlapCycle[];
-  /** Restarts a node. The default restarts it unchanged. */
   readonly restart?: (node: NodeId) => Promise<void>;
   /** Undoes what `restart` has changed, when the rounds are over. */
   readonly revert?: () => Promise<void>;
@@ -49,7 +46,10 @@ export class RestartRounds extends RepeatingFault<RestartPlan> {
     const { failure } = this.loop;
     // Stops waiting if other faults hold all nodes down, because the nemesis may be unable to heal them meanwhile.
     const areAllHeldDown = (): boolean => this.#emptyRounds >= this.plan.groups.length;
-    await this.loop.waitUntil(ROUNDS_MS, () => this.#confirmedRounds >= ROUNDS || areAllHeldDown());
+    await this.loop.waitUntil(
+      CONFIRM_MS,
+      () => this.#confirmedRounds >= ROUNDS_TO_CONFIRM || areAllHeldDown(),
+    );
     if (failure !== undefined) return failure;
     const evidence = `${this.#confirmedRounds} times down and back`;
     if (this.#observedRounds === 0) return maskedBecause(`${evidence}: other faults have the nodes`);

@@ -29,10 +29,7 @@ interface Part {
   readonly parameters: Json;
 }
 
-/**
- * Makes one fault of several: they begin in order, are confirmed together, and end in the opposite order. Returns a
- * sentence if one of them cannot apply.
- */
+/** The parts begin in order, are confirmed together, and end in the opposite order. */
 async function combineFaults(parts: readonly Part[], ledger: FaultLedger): Promise<Fault | string> {
   const faults: Fault[] = [];
   for (const { family, kind, parameters } of parts) {

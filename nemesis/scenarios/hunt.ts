@@ -232,7 +232,6 @@ class Hunt extends RepeatingFault<HuntPlan> {
     this.#firstConfirmation ??= combineConfirmations([await strike.confirm(), ...restarted]);
   }
 
-  /** Kills the nodes and starts them again at once. */
   async #restart(nodes: readonly NodeId[]): Promise<Confirmation[]> {
     this.#otherStrikes = nodes.map((node) => STRIKES.crash(node, this.ledger));
     for (const node of nodes) this.#victims.add(node);

@@ -28,11 +28,9 @@ import { defineScenario } from './scenario-kind.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
 const POLL_MS = 3;
-/** How long a node may take to report its commit index. */
 const ANSWER_MS = 100;
 const TURNS_DRAWN = 8;
 
-/** How long each phase of a round lasts. */
 const PHASES = {
   /** Most other nodes miss what the first leader commits, and need several messages to catch up later. */
   lagMs: [300, 1200],

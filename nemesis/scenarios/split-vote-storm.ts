@@ -17,10 +17,7 @@ import { confirmSilence } from '../network/partition.ts';
 import { defineScenario } from './scenario-kind.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
-/**
- * One cycle of a storm: all links fail for `burstMs`, and then work for `gapMs`. A gap is shorter than an election,
- * which takes two rounds of messages and their syncs.
- */
+/** All links fail for `burstMs`, and then work for `gapMs`, which is too short for an election. */
 const CYCLE = { burstMs: [20, 100], gapMs: [2, 12] } as const;
 const STORM_MS: Range = [1000, 3000];
 const PEACE_MS: Range = [500, 2000];
@@ -51,7 +48,6 @@ class Storms extends RepeatingFault<z.infer<typeof PARAMETERS>> {
     await this.loop.pause(gapMs);
   }
 
-  /** Reconnects the deposed leader. */
   async #endStorm(): Promise<void> {
     if (this.#deposed !== undefined) await this.ledger.uncut(this.#deposed.links);
     this.#deposed = undefined;

@@ -33,7 +33,6 @@ const BITS_MAX = 8;
 /** The share of an external system's restarts that follow a clean shutdown, and the time for one. */
 const CLEAN_SHUTDOWN_SHARE = 0.7;
 const SHUTDOWN_MS = 2000;
-/** How long to keep flipping bits that a node overwrites. */
 const REFLIP_MS = 1500;
 
 /** Places on each node's disk, as fractions of its length. */
@@ -42,9 +41,7 @@ type Places = Readonly<Partial<Record<NodeId, readonly number[]>>>;
 class Flips {
   readonly #cluster: FullCluster;
   readonly #places: Places;
-  /** All flipped bits of each node, in order. */
   readonly #bits = new Map<NodeId, readonly FlippedBit[]>();
-  /** The bits of each node's latest flip. */
   readonly #latest = new Map<NodeId, readonly FlippedBit[]>();
 
   constructor(cluster: FullCluster, places: Places) {
@@ -95,10 +92,7 @@ class Flips {
     return [...bytes.values()].filter(({ was, is }) => was !== is);
   }
 
-  /**
-   * As `isSeenBy`, but flips bits again until the node finds one or time is up: a node that writes all the time may
-   * overwrite them before it is asked.
-   */
+  /** Flips bits until the node reads one, because a node that writes all the time may overwrite them first. */
   untilSeenBy(node: NodeId): Promise<Observation> {
     return eventuallySeen(this.#cluster.time, REFLIP_MS, async () => {
       const observation = await this.isSeenBy(node);

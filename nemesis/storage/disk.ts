@@ -54,10 +54,7 @@ const DRAWS: Readonly<Record<string, (random: Random) => z.infer<typeof TROUBLE>
   slow: (random) => ({ slowMs: drawWhole(random, [20, 200]) }),
 };
 
-/**
- * The result of a probe. `died`: the disk fault crashed the node. `faulty`, `well`: what the node reports of its disk.
- * `masked`: another fault hides the result.
- */
+/** `died`: this fault crashed the node. `masked`: another fault hides the result. */
 type DiskState = 'died' | 'faulty' | 'well' | 'masked';
 
 /** This disk fault and all active conditions, from which the result of a probe is predicted. */
@@ -65,7 +62,6 @@ interface Expected {
   readonly ledger: FaultLedger;
   readonly trouble: DiskTrouble;
   readonly conditions: readonly Condition[];
-  /** Conditions of other faults. */
   readonly others: readonly Condition[];
 }
 

@@ -11,7 +11,6 @@ export const ANY_ERROR: readonly string[] = [''];
 
 const lockedNodes = perRun(() => new Set<NodeId>());
 
-/** The nodes whose files no fault has locked. If there are none, returns the reason as text. */
 export function selectUnlocked(nodes: readonly NodeId[], ledger: FaultLedger): readonly NodeId[] | string {
   const unlocked = nodes.filter((node) => !lockedNodes(ledger).has(node));
   return unlocked.length > 0 ? unlocked : `another fault has the files of ${nodes.join(' ')}`;

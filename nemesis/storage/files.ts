@@ -32,8 +32,7 @@ const DAMAGES_MAX = 4;
 const SWAPS_MAX = 16;
 /** Shifting a position repeatedly by this fraction covers the disk evenly. */
 const GOLDEN_RATIO = 0.618034;
-/** The age of the disk that is put back, in milliseconds. */
-const AGO_MS: Range = [300, 2000];
+const ROLLBACK_AGE_MS: Range = [300, 2000];
 /** How long to watch a restarted program. It may reject its files even after it has begun to listen. */
 const REFUSAL_MS = 2000;
 
@@ -160,7 +159,7 @@ export const files = defineNodeFamily({
   needs: mapValues(KINDS, ({ needs }) => needs),
   parameters: PARAMETERS,
   draw(_, nodes, random, aim) {
-    return { ...drawDamageAim(nodes, random, DAMAGES_MAX, aim), agoMs: drawWhole(random, AGO_MS) };
+    return { ...drawDamageAim(nodes, random, DAMAGES_MAX, aim), agoMs: drawWhole(random, ROLLBACK_AGE_MS) };
   },
   states: ['running'],
 

@@ -135,7 +135,6 @@ const EVIDENCE_WORDS: Readonly<Record<Evidence, string>> = {
   runs: 'the same runs',
 };
 
-/** Why a symptom belongs to its finding. */
 export function describeEvidence(evidence: Evidence): string {
   return EVIDENCE_WORDS[evidence];
 }
@@ -149,7 +148,6 @@ export function describeFollowers({ followers = [], mayBeOneWith = [] }: GateFin
   ];
 }
 
-/** `7 of 60 runs`. */
 export function describeShare({ runs }: Pick<Sightings, 'runs'>, runCount: number): string {
   return `${formatCount(runs)} of ${plural(runCount, 'run')}`;
 }

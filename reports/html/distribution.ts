@@ -9,7 +9,6 @@ export interface Bar {
   readonly at: number;
   /** Share of the row's total, from 0 to 1. */
   readonly share: number;
-  /** Text for screen readers, and for the pointer. */
   readonly words: string;
 }
 
@@ -19,7 +18,6 @@ export interface Row {
   readonly label: string;
   readonly note: string;
   readonly bars: readonly Bar[];
-  /** A share to draw at the right. */
   readonly beside?: { readonly share: number; readonly words: string };
 }
 
@@ -50,7 +48,7 @@ export function distributionChart(rows: readonly Row[], label: string, axisWords
   return markup`
     <div class="scroll" tabindex="0" role="region" aria-label="${label}">
       <svg class="distribution" ${size} role="group" aria-label="${label}">
-        ${rows.map((row, place) => drawRow(row, place, axis))}
+        ${rows.map((row, index) => drawRow(row, index, axis))}
         ${drawAxis(axis, rows.length * ROW_HEIGHT, axisWords)}
       </svg>
     </div>`;

@@ -108,7 +108,7 @@ export function drawEvidence(story: Story): Markup {
   return markup`${figure === undefined ? words : drawFigure(figure, story, story.run)}${storyActions(story, 1)}`;
 }
 
-/** The code frame. That of another problem than the story's needs its own sentence, and gets less room. */
+/** Code that belongs to another problem than the story's gets that problem's sentence, and fewer lines. */
 function drawCode(story: Story): Child {
   const { place, lead } = findCode(story);
   if (lead === undefined || place === undefined) return codeFrame(place);

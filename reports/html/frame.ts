@@ -6,14 +6,12 @@ export interface PageParts {
   readonly title: string;
   /** The text after the product's name in the top line. */
   readonly about: string;
-  /** The controls at the end of the top line. */
   readonly controls?: Child;
   readonly banner?: Child;
   /** Stands between the banner and the main part as a child of the body, so that it can stay in view. */
   readonly navigation?: Child;
   readonly main: Child;
   readonly footer?: string;
-  /** Rules that are added to the report's style sheet. */
   readonly style?: string;
   /** Rules of sections from outside `reports/`. See `styleSheet` for their place. */
   readonly extraRules?: string;

@@ -23,8 +23,7 @@ const BARS_MAX = 48;
 export const GRID_LINES_MAX = 2 * BARS_MAX + 8;
 const LABEL_MAX = 110;
 const FAULT_LABEL_MAX = 50;
-/** How many of the longest gaps the axis labels with their length. */
-const GAPS_NAMED = 12;
+const LABELLED_GAPS_MAX = 12;
 const CRASHES_PER_LANE = 2;
 const CRASH_EVENTS = new Map([
   ['died-at-fail-point', 'crashed'],
@@ -225,8 +224,8 @@ class Axis {
 
   ruler(): Markup {
     const times = this.#times.filter(Number.isFinite);
-    const gaps = times.slice(1).map((to, place) => ({ from: times[place], to, length: to - times[place] }));
-    const named = gaps.toSorted((a, b) => b.length - a.length).slice(0, GAPS_NAMED);
+    const gaps = times.slice(1).map((to, index) => ({ from: times[index], to, length: to - times[index] }));
+    const named = gaps.toSorted((a, b) => b.length - a.length).slice(0, LABELLED_GAPS_MAX);
     const cells = gaps.map((gap) => {
       const rank = gap === named[0] ? ' longest' : '';
       const words = named.includes(gap) ? spanWords(gap.length) : '';

@@ -67,7 +67,6 @@ export function scrolling(label: string, content: Child): Markup {
   return markup`<div class="scroll" tabindex="0" role="group" aria-label="${label}">${content}</div>`;
 }
 
-/** A table that can scroll sideways. `columns` are as for `tableHead`. */
 export function scrollingTable(label: string, columns: readonly string[], rows: Child, caption = ''): Markup {
   const head = [caption && markup`<caption>${caption}</caption>`, tableHead(...columns)];
   return scrolling(label, markup`<table>${head}<tbody>${rows}</tbody></table>`);

@@ -3,9 +3,9 @@
  * these three only.
  */
 import type { Call, History, Operation } from '../../harness/history/operation.ts';
-import { nodeOf, showKey } from '../../harness/history/words.ts';
+import { nodeOf } from '../../harness/history/words.ts';
 import { canonical, type Json, asList } from '../../harness/base/json.ts';
-import type { Scene } from '../scene.ts';
+import { type Scene, labelKeys } from '../scene.ts';
 import { seconds } from '../words.ts';
 import { markup, numberCells, scrolling, tableHead, type Child, type Markup } from './markup.ts';
 import { listKeys } from './page/keys.ts';
@@ -108,7 +108,7 @@ function noteDuplicates(value: Json): Child {
 
 function operationRow(call: Call, isCulprit: boolean, label: string | undefined): Markup {
   const { invoke, completion } = call;
-  const keys = listKeys(invoke).map(showKey).join(', ');
+  const keys = labelKeys(call);
   const key = keys && markup`<code>${keys}</code>`;
   return markup`<tr class="${isCulprit ? 'culprit' : ''}"${linkTo({ operation: invoke.index })}>
     <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${key}</td>

@@ -49,10 +49,10 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
       const period = findRestart(fault);
       return period === undefined ? [] : { nodes: fault.nodes, ...period };
     }),
-    problems: groupProblems(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
+    problems: groupProblems(results).flatMap(({ problems, decides }, index): MarkedWindow[] => {
       const { period, lasted } = buildScene(problems[0], record);
       const window = lasted ?? period;
-      return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];
+      return window === undefined ? [] : [{ number: index + 1, decides, from: window[0], to: window[1] }];
     }),
     audit: auditData(record),
     walks: listWalks(record),
@@ -65,12 +65,12 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
 /** Leaves out a linearization that does not fit the history, such as one of a history that was cut short later. */
 export function listWalks({ results, history }: RunRecord): WalkData[] {
   const isCall = (index: number): boolean => callsAt([index], history).at(0)?.invoke.index === index;
-  return groupProblems(results).flatMap(({ problems: [{ linearization }] }, place) => {
+  return groupProblems(results).flatMap(({ problems: [{ linearization }] }, index) => {
     if (linearization === undefined) return [];
     const { order, states, stuck } = linearization;
     const steps = order.concat(stuck.map(({ operation }) => operation));
     const fits = steps.length > 0 && steps.every(isCall) && states.length > order.length;
-    return fits ? [{ number: place + 1, order: differences(order), states, stuck }] : [];
+    return fits ? [{ number: index + 1, order: differences(order), states, stuck }] : [];
   });
 }
 

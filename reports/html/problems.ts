@@ -27,7 +27,7 @@ export function problemsSection(record: RunRecord): Markup | undefined {
   const failures = failedCalls(record.history);
   const cards = groups
     .slice(0, CARDS_MAX)
-    .map((group, place) => card(buildGroupStory(group, record), place + 1, failures, record));
+    .map((group, index) => card(buildGroupStory(group, record), index + 1, failures, record));
   const rest = groups.length - cards.length;
   const content = markup`
     ${cards}

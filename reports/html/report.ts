@@ -36,7 +36,6 @@ import { type ReportedRun, buildOriginalModel, selectOriginalRun, selectReported
 
 /** A section that the caller adds to the page. It gets a tab after that of the problems. */
 export interface ExtraSection {
-  /** The id of the section's element. */
   readonly id: string;
   readonly title: string;
   /** Lines of CSS, each with its newline. */
@@ -111,7 +110,6 @@ interface PageContent extends Pick<PageParts, 'title' | 'about' | 'banner' | 'ex
   readonly trace?: TracePart | undefined;
 }
 
-/** A page with tabs, and with the script and the data of the viewer. */
 export function assemblePage(
   record: RunRecord,
   { tabs: allTabs, lines = [], trace, ...parts }: PageContent,

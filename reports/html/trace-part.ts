@@ -37,7 +37,6 @@ function findProblemStart(record: RunRecord): number {
 
 type MutableItem = { -readonly [Field in keyof TraceItem]: TraceItem[Field] };
 
-/** Turns entries into items and keeps as many as fit into a page. */
 class Collector {
   readonly #problemStart: number;
   readonly #max: number;

@@ -115,7 +115,7 @@ function latencyFacts({ history, plan }: RunRecord): Facts {
     const name = (quantile: number): string => (quantile === 1 ? 'max' : `p${100 * quantile}`);
     return [
       f,
-      latencies?.map((nanos, place) => `${name(QUANTILES[place])} ${spanWords(nanos)}`).join(', ') ?? '–',
+      latencies?.map((nanos, index) => `${name(QUANTILES[index])} ${spanWords(nanos)}`).join(', ') ?? '–',
     ];
   });
 }

@@ -37,13 +37,11 @@ export interface SuiteRun extends RunKindMark {
   readonly commit?: string | undefined;
   /** The distinct failures that count this run. */
   readonly failures?: readonly RunFailure[] | undefined;
-  /** The id of the suite that made the run. */
   readonly suite?: string | undefined;
   /** Repeats a run that has not passed and has no report of its own. */
   readonly command?: string | undefined;
 }
 
-/** The value of the filter `suite` for runs that belong to no suite. */
 export const NO_SUITE = 'none';
 
 /** A suite may have 100,000 runs that differ only in their seeds, so its page carries the other fields once. */
@@ -96,7 +94,6 @@ export function readFilter(query: URLSearchParams): Filter {
   return Object.fromEntries(fields.filter(([, value]) => value.trim() !== '')) as Filter;
 }
 
-/** The link to the list of the runs that match. */
 export function filterLink(filter: Filter): string {
   const fields = Object.entries(filter).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, value]],
@@ -104,7 +101,6 @@ export function filterLink(filter: Filter): string {
   return `?${new URLSearchParams(fields).toString()}#runs`;
 }
 
-/** The values of a filter that select this run. */
 export function listFilterValues(run: SuiteRun, name: Exclude<FilterName, 'text'>): readonly string[] {
   const { families, failures = [], suite = NO_SUITE } = run;
   if (name === 'family') return families;
@@ -218,7 +214,7 @@ function encoded(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/');
 }
 
-/** What tells the run from others of its target: `seed 7`, or `races`. */
+/** What distinguishes the run from others of its target: `seed 7`, or `races`. */
 export function describeSeed(run: SuiteRun): string {
   const { name, hasClients } = findRunTraits(run);
   return hasClients ? `seed ${run.seed ?? 'not recorded'}` : name;

@@ -54,13 +54,11 @@ export interface DistinctFailure extends RunFailure {
   readonly size: string;
   /** The evidence for `isNew`, in words. */
   readonly novelty: string;
-  /** The command that repeats the example. */
   readonly command?: string | undefined;
 }
 
 export type FindingRuns = Pick<DistinctFailure, 'first' | 'example'>;
 
-/** A suite in a store. */
 export interface ListedSuite {
   readonly id: string;
   readonly name: string;
@@ -135,7 +133,6 @@ export function resultFacts(
   };
 }
 
-/** The registered families, and after them the families that only the runs know. */
 export function familiesOf(runs: readonly SuiteRun[], registered: readonly string[]): string[] {
   return [...new Set([NO_FAULTS, ...registered, ...runs.flatMap(({ families }) => families)])];
 }
@@ -184,12 +181,7 @@ export function labelFinding({ failure, name = failure, status, blocks }: GateFi
   return { name, status: status === 'caught' ? 'expected' : 'tolerated' };
 }
 
-/**
- * The failures of a suite, from the findings of its gate.
- *
- * @param examples in the order of the findings
- * @param findAge for the findings that were not compared with a base commit
- */
+/** `examples` are in the order of the gate's findings. `findAge` rates those that no base commit was run for. */
 export function gateFailures(
   gate: Gate,
   examples: readonly FindingRuns[],

@@ -12,8 +12,7 @@ import { NOT_TESTED, SIGNS, groupByTarget, isExcused, tallyRuns, filterByFamily 
 import { buildHeadline, originWords, splitFamilies, type Suite } from './suite.ts';
 import { SIGNATURE } from './view.ts';
 
-/** How many failures, and how many runs without a verdict, the summary names. */
-const NAMED_MAX = 20;
+const LIST_ITEMS_MAX = 20;
 
 export function suiteSummary(suite: Suite): string {
   const { state, counts, found } = buildHeadline(suite);
@@ -50,8 +49,8 @@ function gateLists({ problems, entries, notes }: Gate): string[] {
 
 function list(title: string, items: readonly string[]): string[] {
   if (items.length === 0) return [];
-  const rest = items.length > NAMED_MAX ? [`index.html has ${items.length - NAMED_MAX} more.`] : [];
-  return [`### ${title}`, items.slice(0, NAMED_MAX).join('\n'), ...rest];
+  const rest = items.length > LIST_ITEMS_MAX ? [`index.html has ${items.length - LIST_ITEMS_MAX} more.`] : [];
+  return [`### ${title}`, items.slice(0, LIST_ITEMS_MAX).join('\n'), ...rest];
 }
 
 function failureItem(failure: Suite['failures'][number]): string {

@@ -56,7 +56,6 @@ export function noteLines(notes: readonly string[], room: number, linesMax: numb
   return notes.flatMap((note) => wrap(note, room, eachMax));
 }
 
-/** The command that stops a debugger in the run that this command replays. */
 export function debugLines(replayCommand: string): string[] {
   return labelled('Debug', [`${printable(replayCommand)} --debug  # or --trace`]);
 }
@@ -75,7 +74,7 @@ export function wrapCommand(command: string, room: number): string[] {
   }
   // A command that needs too many lines stays on one: a long line is better than half a command.
   if (lines.length > COMMAND_LINES_MAX) return [printableLines(command)];
-  return lines.map((line, place) => (place === lines.length - 1 ? line : `${line} \\`));
+  return lines.map((line, index) => (index === lines.length - 1 ? line : `${line} \\`));
 }
 
 /** Breaks a text into lines. An ellipsis marks text that is left out. */

@@ -40,7 +40,6 @@ import { formatProofTable } from '../proof-table.ts';
 import { NOT_COVERED, limitLines, listUnusualNotes } from './limits.ts';
 import { noteLines, paint, plain, wrap } from './layout.ts';
 
-/** A part of the summary that can be shortened. */
 export interface Part {
   readonly label: string;
   readonly lines: (most: number) => string[];
@@ -63,8 +62,7 @@ export const SHRUNK_RUN = 'Shrunk run';
 const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --runs 10.";
 const CLAIMS_MAX = 4;
 const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
-/** Columns for a claim's verdict. */
-const CLAIM_WIDTH = 11;
+const VERDICT_WIDTH = 11;
 
 /** A pass says what held under which faults, and has one line for its limits. */
 function listPassParts({ record: { plan, results }, model, room, colour }: Subject): Part[] {
@@ -210,7 +208,7 @@ function evidenceLines(results: RunResults, room: number, linesMax: number, colo
   const withSign = (valid: Validity, words: string, most: number): string[] => {
     const shown = isAllUnknown ? 'unknown' : valid;
     const sign = paint(SIGNS[`${shown}`], shown, colour);
-    return wrap(words, room - 2, most).map((line, place) => `${place === 0 ? sign : ' '} ${line}`);
+    return wrap(words, room - 2, most).map((line, index) => `${index === 0 ? sign : ' '} ${line}`);
   };
   const rows = claims.map(({ property, checker, valid, note }) => {
     if (valid === 'unknown') return withSign(valid, `${property}: ${note || 'unknown'}`, 2);
@@ -258,8 +256,8 @@ function claimLines(results: RunResults, room: number, linesMax: number, colour:
   const lines = claims.map((claim) => {
     const { word, note } = claimWords(claim);
     const words = plain(note === '' ? claim.property : `${claim.property} (${note})`);
-    const gap = ' '.repeat(CLAIM_WIDTH - word.length);
-    return `${paint(word, claim.valid, colour)}${gap}${cut(words, room - CLAIM_WIDTH)}`;
+    const gap = ' '.repeat(VERDICT_WIDTH - word.length);
+    return `${paint(word, claim.valid, colour)}${gap}${cut(words, room - VERDICT_WIDTH)}`;
   });
   if (lines.length === 0) return ['none tested'];
   return capLines(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));

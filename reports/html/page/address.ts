@@ -46,10 +46,7 @@ export class Address {
     this.#notify(listener);
   }
 
-  /**
-   * With a `step`, Back undoes the change. Successive steps of one name, such as the letters of a word, are undone
-   * together.
-   */
+  /** With a `step`, Back undoes the change. Successive changes with the same step are undone together. */
   set(fields: Fields, step?: string): void {
     const changes = Object.entries(fields).filter(([name, value]) => value !== this.get(name));
     if (this.#isNotifying || changes.length === 0) return;

@@ -39,7 +39,6 @@ export function measureBands(bands: readonly Band[]): number {
   );
 }
 
-/** Draws the first row at `top`. */
 export function drawBands(surface: Surface, bands: readonly Band[], top: number, look: BandLook): void {
   const right = MARGIN_LEFT + surface.plotWidth;
   bands.forEach(({ label, selection, ticks }, index) => {

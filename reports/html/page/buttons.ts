@@ -4,7 +4,6 @@
  */
 import { element } from './dom.ts';
 
-/** Calls `changed` after every change of the theme, by the reader or by the system. */
 export function watchTheme(changed: () => void): void {
   const button = element('theme', HTMLButtonElement);
   const system = window.matchMedia('(prefers-color-scheme: dark)');

@@ -12,9 +12,7 @@ export type Outcome = 'ok' | 'fail' | 'info';
 /** In the order of drawing: `info` comes last, on top of the others. */
 export const OUTCOMES: readonly Outcome[] = ['ok', 'fail', 'info'];
 
-/** A call with its lane. Times in nanoseconds since the start of the test. */
 export interface PlacedCall {
-  /** Its position in the table. */
   readonly row: number;
   readonly invoke: Operation;
   readonly completion: Operation | undefined;
@@ -23,7 +21,6 @@ export interface PlacedCall {
   /** Time of the completion, or the end of the history if there is none. */
   readonly end: number;
   readonly lane: number;
-  /** Whether the audit has sent it, and not the workload. */
   readonly isAudit: boolean;
 }
 
@@ -47,7 +44,6 @@ export class CallTable {
   readonly #auditFrom: number;
   readonly #processesByLane: ReadonlyMap<number, readonly Process[]>;
 
-  /** The calls that begin at `auditFrom` or later are the audit's. */
   constructor(entries: Entries, concurrency: number, auditFrom = Infinity) {
     this.#auditFrom = auditFrom;
     this.#entries = entries;
@@ -97,7 +93,6 @@ export class CallTable {
     return `${processes.at(0)?.id ?? lane}${processes.length > 1 ? '…' : ''}`;
   }
 
-  /** Reads one field of the invocations, by row. */
   invoked<Field extends keyof Operation>(field: Field): (row: number) => Operation[Field] {
     const column = this.#entries.column(field);
     return (row) => column(this.#pairs.invocations[row]);
@@ -181,20 +176,20 @@ function pairEntries(entries: Entries): Pairs {
   const completed: number[] = [];
   let rows = 0;
   let last = 0;
-  for (let place = 0; place < entries.length; place++) {
-    last = Math.max(last, time(place));
-    const id = process(place);
+  for (let index = 0; index < entries.length; index++) {
+    last = Math.max(last, time(index));
+    const id = process(index);
     let owner = processIndices.get(id);
-    if (typeof id === 'number' && type(place) === 'invoke') {
+    if (typeof id === 'number' && type(index) === 'invoke') {
       if (owner === undefined) {
         owner = processes.push({ id, firstRow: rows, lastRow: rows }) - 1;
         processIndices.set(id, owner);
       }
-      invocations[rows] = place;
+      invocations[rows] = index;
       owners[rows] = owner;
       processes[owner].lastRow = rows++;
     } else if (owner !== undefined && completions[processes[owner].lastRow] === NONE) {
-      completions[processes[owner].lastRow] = place;
+      completions[processes[owner].lastRow] = index;
       completed.push(processes[owner].lastRow);
     }
   }

@@ -16,7 +16,6 @@ export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   info: 'info: unknown whether it happened',
 };
 
-/** Builds the table from a plain history instead of the page's columns. */
 export function placeCalls(history: History, concurrency: number): CallTable {
   return new CallTable(plainEntries(history), concurrency);
 }
@@ -66,7 +65,6 @@ export function callAt(lane: Lane, time: number, tolerance: number): PlacedCall 
 export interface CallFilter {
   readonly lane?: number | undefined;
   readonly node?: string | undefined;
-  /** As the reader typed it. */
   readonly key?: string | undefined;
   readonly f?: string | undefined;
   readonly outcomes: ReadonlySet<Outcome>;

@@ -122,8 +122,8 @@ export class Charts {
     const from = Math.floor(this.#view.from / length) * length;
     const count = Math.ceil((this.#view.to - from) / length);
     if (this.#bucketCache.size > CACHED_BUCKETS_MAX) this.#bucketCache.clear();
-    this.#buckets = Array.from({ length: count }, (_, place) => {
-      const start = from + place * length;
+    this.#buckets = Array.from({ length: count }, (_, index) => {
+      const start = from + index * length;
       const period = `${start}+${length}`;
       return getOrInsert(this.#bucketCache, period, () =>
         summarizeBucket(this.#completed, start, start + length),
@@ -139,7 +139,7 @@ export class Charts {
     const texts = tabulate(this.#calls, this.#completed).flat();
     this.#table
       .querySelectorAll('tbody :is(th, td)')
-      .forEach((cell, place) => (cell.textContent = texts[place]));
+      .forEach((cell, index) => (cell.textContent = texts[index]));
   }
 
   /** Returns the function that draws the chart from the current buckets. */
@@ -185,10 +185,10 @@ export class Charts {
       context.globalAlpha = outcome === 'ok' ? 0.5 : 0.9;
       const size = outcome === 'info' ? 4 : 2;
       const drawn = new Set<number>();
-      for (let place = first; place < last; place++) {
-        if (outcomes[place] !== rank) continue;
-        const x = Math.round(surface.x(ends[place]));
-        const y = TOP + Math.max(0, Math.round(plot.valToPos(toPower(latencies[place]), 'y')));
+      for (let index = first; index < last; index++) {
+        if (outcomes[index] !== rank) continue;
+        const x = Math.round(surface.x(ends[index]));
+        const y = TOP + Math.max(0, Math.round(plot.valToPos(toPower(latencies[index]), 'y')));
         // Many calls share a pixel, and drawing it once is enough.
         if (!drawn.has(x * HEIGHT + y)) context.fillRect(x - size / 2, y - size / 2, size, size);
         drawn.add(x * HEIGHT + y);
@@ -196,7 +196,6 @@ export class Charts {
     });
   }
 
-  /** Shows the values of both charts at the time under the pointer. */
   #readOut(time: number | undefined): void {
     const bucket = this.#buckets.find(({ from, to }) => time !== undefined && from <= time && time < to);
     this.#readout.textContent = bucket === undefined ? this.#hint : bucketWords(bucket, this.#view.span);

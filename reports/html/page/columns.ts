@@ -162,8 +162,8 @@ function encodeColumn(read: (row: number) => Json | undefined, codes: Int32Array
 
 function valueAt({ distinct, digits }: Dictionary, row: number): Json | undefined {
   let code = 0;
-  for (let place = 0; place < digits.length; place++)
-    code |= (digits[place].charCodeAt(row) - ZERO) << (place * DIGIT_BITS);
+  for (let index = 0; index < digits.length; index++)
+    code |= (digits[index].charCodeAt(row) - ZERO) << (index * DIGIT_BITS);
   return code === 0 ? undefined : distinct[code - 1];
 }
 

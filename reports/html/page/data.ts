@@ -7,11 +7,10 @@ import type { AuditModel, ShownOutage } from '../../../harness/store/audit-model
 import type { FaultRecord, Leadership } from '../../../harness/store/results.ts';
 import type { HistoryColumns, LogColumns, TraceColumns } from './columns.ts';
 
-/** The period of the first problem of a group. Times in nanoseconds since the start of the test. */
+/** The period of the first problem of a group. */
 export interface MarkedWindow {
   /** The group's number on the page, from 1. */
   readonly number: number;
-  /** Whether the group counts for the verdict. */
   readonly decides: boolean;
   readonly from: number;
   readonly to: number;
@@ -25,7 +24,6 @@ export interface WalkData extends Linearization {
   readonly order: readonly number[];
 }
 
-/** A trace, or the part of it that fits into a page. */
 export interface TraceData {
   /** The period that the items cover. Items from before `from` tell the nodes' states at that time. */
   readonly from: number;
@@ -66,11 +64,9 @@ export interface PageData {
   readonly logs: LogColumns;
   /** Absent if the run has not recorded what its operations sent. */
   readonly exchanges?: readonly OperationExchanges[] | undefined;
-  /** Absent when the run was not traced. */
   readonly trace?: TraceData | undefined;
 }
 
-/** The periods that are shaded or outlined behind a picture. */
 export type Windows = Pick<PageData, 'faults' | 'problems'>;
 
 /** Id of the element that holds the payload: JSON, gzip, base64. */

@@ -1,9 +1,6 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
-/**
- * Finds and creates elements. All text becomes text nodes, so the browser never reads text from a target, a client or
- * a node as HTML.
- */
+/** Finds and creates elements. All text becomes text nodes, so the browser never reads a target's text as HTML. */
 
 /** Throws if the page has no such element, because page and script then do not match. */
 export function element<E extends HTMLElement>(id: string, kind: new () => E): E {
@@ -43,7 +40,6 @@ export function facts(rows: readonly Fact[]): HTMLElement {
   return make('dl', { className: 'facts' }, ...items);
 }
 
-/** Adds options after the first one, "all", whose value is empty. */
 export function fillSelect(select: HTMLSelectElement, values: Iterable<string>): void {
   for (const value of values) select.add(new Option(value, value));
 }

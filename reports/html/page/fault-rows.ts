@@ -4,8 +4,7 @@ import { readEffect } from '../../../harness/store/fault-record.ts';
 import { shortened } from './calls.ts';
 import { MARGIN_LEFT, type ColourName, type Point, type Surface } from './surface.ts';
 
-/** Height of a row, in pixels. */
-export const FAULT_ROW = 18;
+export const FAULT_ROW_HEIGHT = 18;
 /** A name beside its bar keeps this distance from the next bar, to which it would otherwise seem to belong. */
 const LABEL_GAP = 12;
 const CHARACTER_WIDTH = 6.2;
@@ -50,9 +49,9 @@ export function drawFaultRows(
 ): void {
   const { context, view } = surface;
   const right = MARGIN_LEFT + surface.plotWidth;
-  rows.forEach((row, place) => {
-    const y = top + place * FAULT_ROW + 2;
-    const height = FAULT_ROW - 4;
+  rows.forEach((row, index) => {
+    const y = top + index * FAULT_ROW_HEIGHT + 2;
+    const height = FAULT_ROW_HEIGHT - 4;
     const inView = row.filter(({ start, end = Infinity }) => start <= view.to && end >= view.from);
     let freeFrom = MARGIN_LEFT - LABEL_GAP;
     inView.forEach((fault, rank) => {
@@ -110,13 +109,13 @@ export function faultAt(
   top: number,
   { x, y }: Point,
 ): FaultRecord | undefined {
-  const row = y < top || x < MARGIN_LEFT ? undefined : rows.at(Math.floor((y - top) / FAULT_ROW));
+  const row = y < top || x < MARGIN_LEFT ? undefined : rows.at(Math.floor((y - top) / FAULT_ROW_HEIGHT));
   return row?.find(({ start, end = Infinity }) => surface.x(start) - 3 <= x && x <= surface.x(end) + 3);
 }
 
 export function labelFaultRows(surface: Surface, rows: readonly FaultRecord[][], top: number): void {
-  rows.forEach(([first], place) => {
-    surface.marginLabel(first.family, top + place * FAULT_ROW + FAULT_ROW / 2, 'fault');
+  rows.forEach(([first], index) => {
+    surface.marginLabel(first.family, top + index * FAULT_ROW_HEIGHT + FAULT_ROW_HEIGHT / 2, 'fault');
   });
 }
 

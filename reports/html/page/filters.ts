@@ -69,7 +69,7 @@ export class Filters {
     const node = controls.node.value || undefined;
     const key = controls.key.value.trim() || undefined;
     const f = controls.function.value || undefined;
-    const outcomes = new Set(OUTCOMES.filter((_, place) => controls.hide[place].checked));
+    const outcomes = new Set(OUTCOMES.filter((_, index) => controls.hide[index].checked));
     const filter = { lane, node, key, f, outcomes };
     const { isShown, count } = filterRows(this.#table, filter);
     const isRepeatShown = filterRepeats(filter);

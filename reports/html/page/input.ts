@@ -12,7 +12,6 @@ const ZOOM_STEP = 1.5;
 const PAN_STEP = 0.2;
 const CLICK_TOLERANCE_PX = 3;
 
-/** Events that do more than move the view. */
 export interface InputHandlers {
   /** `place` is undefined when the pointer leaves the canvas. */
   hover(place: Point | undefined): void;
@@ -66,7 +65,6 @@ export function listenToPointer(
   target.addEventListener('pointerleave', () => handlers.hover(undefined));
 }
 
-/** The page lists these keys next to the canvas. */
 export function listenToKeys(
   target: HTMLElement,
   view: TimeView,

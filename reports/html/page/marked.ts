@@ -7,8 +7,7 @@ import { clamp } from './view.ts';
 
 /** Rows shrink if there are many, so that about 45 clients fit into the viewer. */
 const LANE_HEIGHT = { max: 24, min: 7, shared: 320 } as const;
-/** Total height in pixels that is reserved for the unmarked rows. */
-const OTHERS_HEIGHT_MIN = 60;
+const UNMARKED_ROWS_HEIGHT_MIN = 60;
 /** Minimum width of a marked call, with the gap to the next one. */
 const MARKED_WIDTH = 9;
 /** Room before and after the marked calls, as a share of their period. */
@@ -30,7 +29,7 @@ export function laneHeights(
 ): number[] {
   const { max, min, shared } = LANE_HEIGHT;
   const tall = new Set(marked.map(({ lane }) => lane));
-  const tallHeight = Math.min(max, (shared - OTHERS_HEIGHT_MIN) / tall.size);
+  const tallHeight = Math.min(max, (shared - UNMARKED_ROWS_HEIGHT_MIN) / tall.size);
   const rest = Math.min(max, (shared - tall.size * tallHeight) / (count - idle.size - tall.size));
   const otherHeight = tall.size === 0 ? Math.max(min, rest) : rest;
   return Array.from({ length: count }, (_, lane) => {
@@ -48,8 +47,8 @@ interface Extent {
 export function spreadOut(extents: readonly Extent[], left: number, right: number): Extent[] {
   const least = Math.min(MARKED_WIDTH, (right - left) / extents.length);
   let free = left;
-  return extents.map((extent, place) => {
-    const limit = right - (extents.length - 1 - place) * least;
+  return extents.map((extent, index) => {
+    const limit = right - (extents.length - 1 - index) * least;
     const from = clamp(extent.from, free, limit - least);
     free = clamp(extent.to, from + least, limit);
     return { from, to: free };

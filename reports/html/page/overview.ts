@@ -28,8 +28,8 @@ export class Overview {
   setCalls({ ends, outcomes }: Completed): void {
     this.#bars.fill(0);
     const ok = OUTCOMES.indexOf('ok');
-    for (let place = 0; place < ends.length; place++) {
-      if (outcomes[place] === ok) this.#bars[Math.floor((ends[place] / this.#view.max) * BARS)]++;
+    for (let index = 0; index < ends.length; index++) {
+      if (outcomes[index] === ok) this.#bars[Math.floor((ends[index] / this.#view.max) * BARS)]++;
     }
   }
 
@@ -43,9 +43,9 @@ export class Overview {
       const most = Math.max(1, ...this.#bars);
       const width = surface.plotWidth / BARS;
       context.fillStyle = colour('ok');
-      this.#bars.forEach((count, place) => {
+      this.#bars.forEach((count, index) => {
         const height = (count / most) * (HEIGHT - 4);
-        context.fillRect(MARGIN_LEFT + place * width, HEIGHT - height, width + 0.5, height);
+        context.fillRect(MARGIN_LEFT + index * width, HEIGHT - height, width + 0.5, height);
       });
       const from = surface.x(this.#view.from);
       const to = surface.x(this.#view.to);

@@ -13,9 +13,7 @@ export const QUANTILES: readonly number[] = [0.5, 0.95, 0.99, 1];
 const OK = OUTCOMES.indexOf('ok');
 const TABLE_ROWS = 20;
 
-/** The operations that completed within a period. */
 export interface Bucket {
-  /** Nanoseconds since the start of the test. */
   readonly from: number;
   readonly to: number;
   /** Completions per second. */
@@ -38,19 +36,19 @@ export function byCompletion(table: CallTable, isShown?: RowFilter): Completed {
   const ends = new Float64Array(rows.length);
   const latencies = new Float64Array(rows.length);
   const outcomes = new Uint8Array(rows.length);
-  for (let place = 0; place < rows.length; place++) {
-    const row = rows[place];
-    ends[place] = table.ends[row];
-    latencies[place] = table.ends[row] - table.starts[row];
-    outcomes[place] = table.outcomes[row];
+  for (let index = 0; index < rows.length; index++) {
+    const row = rows[index];
+    ends[index] = table.ends[row];
+    latencies[index] = table.ends[row] - table.starts[row];
+    outcomes[index] = table.outcomes[row];
   }
   return { ends, latencies, outcomes };
 }
 
 export function toBuckets(completed: Completed, end: number, count: number): Bucket[] {
   const length = end / count;
-  return Array.from({ length: count }, (_, place) =>
-    summarizeBucket(completed, place * length, (place + 1) * length),
+  return Array.from({ length: count }, (_, index) =>
+    summarizeBucket(completed, index * length, (index + 1) * length),
   );
 }
 
@@ -70,9 +68,9 @@ export function summarizeBucket({ ends, latencies, outcomes }: Completed, from: 
   const last = lowerBound(ends, to);
   const counts = OUTCOMES.map(() => 0);
   const successes = new Float64Array(last - first);
-  for (let place = first; place < last; place++) {
-    if (outcomes[place] === OK) successes[counts[OK]] = latencies[place];
-    counts[outcomes[place]]++;
+  for (let index = first; index < last; index++) {
+    if (outcomes[index] === OK) successes[counts[OK]] = latencies[index];
+    counts[outcomes[index]]++;
   }
   const [ok, fail, info] = counts.map((count) => (count * 1e9) / (to - from));
   return {

@@ -156,7 +156,6 @@ export function createRedrawScheduler(picture: HTMLElement, draw: () => void): (
   return schedule;
 }
 
-/** Shows the words in a tooltip beside the pointer, within the picture. Hides the tooltip without words. */
 export function showTip(
   tip: HTMLElement,
   surface: Surface,
@@ -174,7 +173,6 @@ export function showTip(
 
 const colours = new Map<ColourName, string>();
 
-/** Value of a colour in the current theme. */
 export function colour(name: ColourName): string {
   return getOrInsert(colours, name, () =>
     getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim(),
@@ -186,7 +184,6 @@ export function forgetColours(): void {
   colours.clear();
 }
 
-/** Draws labels at the top, and faint lines below them. */
 export function drawTimeAxis(surface: Surface): void {
   const { context, view } = surface;
   for (const tick of timeTicks(view.from, view.to, surface.plotWidth / TICK_ROOM)) {

@@ -42,9 +42,9 @@ function open(id: string): HTMLElement {
   const tabs = [...document.querySelectorAll<HTMLElement>('.tab')];
   const current = target?.closest<HTMLElement>('.tab') ?? tabs[0];
   const links = document.querySelectorAll('#tabs a');
-  tabs.forEach((tab, place) => {
+  tabs.forEach((tab, index) => {
     tab.classList.toggle('current', tab === current);
-    links[place].ariaCurrent = tab === current ? 'true' : null;
+    links[index].ariaCurrent = tab === current ? 'true' : null;
   });
   target?.scrollIntoView();
   return current;

@@ -9,7 +9,14 @@ import { OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { callAt, callWords, type Lane, type RowFilter } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
-import { drawFaultRows, FAULT_ROW, faultAt, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
+import {
+  drawFaultRows,
+  FAULT_ROW_HEIGHT,
+  faultAt,
+  faultRows,
+  fitWords,
+  labelFaultRows,
+} from './fault-rows.ts';
 import { laneHeights, spreadOut } from './marked.ts';
 import { keepWorst, listPixelRuns } from './pixels.ts';
 import {
@@ -31,14 +38,11 @@ const PROBLEM_ROW = 16;
 const NARROW_WIDTH = 3;
 /** Height of a failed operation's box, as a share of a normal box. */
 const FAIL_HEIGHT = 0.7;
-/** Opacity of the other operations while those of a problem are marked. */
-const FAINT_ALPHA = 0.3;
-/** Boxes of at least this width have a label. */
-const WORDS_WIDTH_MIN = 44;
+const UNMARKED_ALPHA = 0.3;
+const LABELLED_WIDTH_MIN = 44;
 const WORDS_HEIGHT = 13;
 const RING_WIDTH = 2;
 
-/** A rectangle in CSS pixels. */
 interface Area {
   readonly x: number;
   readonly y: number;
@@ -74,7 +78,6 @@ export class Timeline {
   #content: TimelineContent;
   /** The top of each lane, and then the bottom of the last one. */
   #tops: number[] = [];
-  /** The marked calls in view, by lane. */
   #markedBoxes: readonly (readonly Box[])[] = [];
 
   constructor(canvas: HTMLCanvasElement, view: TimeView, content: TimelineContent) {
@@ -107,7 +110,7 @@ export class Timeline {
   }
 
   get #bandsTop(): number {
-    return this.#faultsTop + this.#faultRows.length * FAULT_ROW;
+    return this.#faultsTop + this.#faultRows.length * FAULT_ROW_HEIGHT;
   }
 
   get #faultsTop(): number {
@@ -131,7 +134,7 @@ export class Timeline {
       if (selection !== undefined) drawMoment(surface, selection.at);
       drawFaultRows(surface, this.#faultRows, faultsTop, selection?.fault);
       this.#drawProblems(problems);
-      surface.context.globalAlpha = marked.length > 0 ? FAINT_ALPHA : 1;
+      surface.context.globalAlpha = marked.length > 0 ? UNMARKED_ALPHA : 1;
       for (const lane of lanes) this.#drawLane(lane);
       surface.context.globalAlpha = 1;
       this.#drawMarked();
@@ -175,16 +178,15 @@ export class Timeline {
     }
   }
 
-  /** Draws wide calls one by one and merges narrow calls by pixel. */
   #drawLane({ number, table, rows, ends }: Lane): void {
     const { context, plotWidth } = this.surface;
     const pixels = new Int8Array(Math.ceil(plotWidth) + 1).fill(-1);
     const viewStart = this.#view.from;
     const scale = plotWidth / this.#view.span;
-    for (let place = lowerBound(ends, viewStart); place < rows.length; place++) {
-      const row = rows[place];
+    for (let index = lowerBound(ends, viewStart); index < rows.length; index++) {
+      const row = rows[index];
       const from = Math.max(0, (table.starts[row] - viewStart) * scale);
-      const to = (ends[place] - viewStart) * scale;
+      const to = (ends[index] - viewStart) * scale;
       if (from > plotWidth) break;
       if (to - from < NARROW_WIDTH) keepWorst(pixels, from, to, table.outcomes[row]);
       else {
@@ -232,7 +234,7 @@ export class Timeline {
   }
 
   #writeInside({ x, y, width, height }: Area, words: () => string, ink?: ColourName): void {
-    if (width < WORDS_WIDTH_MIN || height < WORDS_HEIGHT - 2) return;
+    if (width < LABELLED_WIDTH_MIN || height < WORDS_HEIGHT - 2) return;
     const { context } = this.surface;
     const { globalAlpha } = context;
     context.globalAlpha = 1;
@@ -251,10 +253,10 @@ export class Timeline {
       const calls = inView.filter(({ lane }) => lane === number);
       const extents = calls.map(({ start, end }) => ({ from: surface.x(start), to: surface.x(end) }));
       return spreadOut(extents, MARGIN_LEFT + RING_WIDTH, MARGIN_LEFT + surface.plotWidth).map(
-        ({ from, to }, place) => ({
-          call: calls[place],
-          ink: isCulprit(callSelection(calls[place])) ? 'bad' : calls[place].outcome,
-          ...this.#callArea(calls[place], from, to - RING_WIDTH),
+        ({ from, to }, index) => ({
+          call: calls[index],
+          ink: isCulprit(callSelection(calls[index])) ? 'bad' : calls[index].outcome,
+          ...this.#callArea(calls[index], from, to - RING_WIDTH),
         }),
       );
     });
@@ -274,10 +276,10 @@ export class Timeline {
   #labelMarked(row: readonly Box[]): void {
     const { context, plotWidth } = this.surface;
     let free = MARGIN_LEFT;
-    row.forEach((box, place) => {
+    row.forEach((box, index) => {
       const words = `${box.ink === 'bad' ? '✗ ' : ''}${callWords(box.call)}`;
       const needed = context.measureText(words).width + 16;
-      const next = row.at(place + 1)?.x ?? MARGIN_LEFT + plotWidth;
+      const next = row.at(index + 1)?.x ?? MARGIN_LEFT + plotWidth;
       const x = [box.x + box.width, box.x - needed].find((left) => free <= left && left + needed <= next);
       free = box.x + box.width;
       if (x === undefined || needed <= box.width || box.height < WORDS_HEIGHT)

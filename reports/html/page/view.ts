@@ -1,9 +1,7 @@
 /** The period that a picture shows, and the labels of time axes. Times are in nanoseconds since the test began. */
 
-/** The shortest period that can be shown: a microsecond. */
-const SPAN_MIN = 1000;
+const SPAN_MIN_NS = 1000;
 
-/** A period that can be zoomed and moved within its bounds. */
 export class TimeView {
   readonly min: number;
   readonly max: number;
@@ -15,7 +13,7 @@ export class TimeView {
 
   constructor(max: number, min = 0) {
     this.min = min;
-    this.max = Math.max(min + SPAN_MIN, max);
+    this.max = Math.max(min + SPAN_MIN_NS, max);
     this.#from = min;
     this.#to = this.max;
   }
@@ -85,7 +83,7 @@ export class TimeView {
   }
 
   #bounded(span: number): number {
-    return clamp(span, SPAN_MIN, this.max - this.min);
+    return clamp(span, SPAN_MIN_NS, this.max - this.min);
   }
 }
 
@@ -109,7 +107,7 @@ export function timeTicks(from: number, to: number, count: number): number[] {
   const step = niceStep((to - from) / Math.max(1, count));
   const first = Math.ceil(from / step);
   const length = Math.max(0, Math.floor(to / step) - first + 1);
-  return Array.from({ length }, (_, place) => (first + place) * step);
+  return Array.from({ length }, (_, index) => (first + index) * step);
 }
 
 /** The smallest number >= `least` that is 1, 2 or 5 times a power of ten. */

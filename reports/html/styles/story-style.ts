@@ -1,10 +1,10 @@
 /** The style of the first screen and of figures. Each kind of mark has a sign or an outline besides its colour. */
 import { GRID_LINES_MAX } from '../lanes.ts';
 
-const GRID_LINES = Array.from({ length: GRID_LINES_MAX }, (_, place) => {
-  const line = place + 2;
+const GRID_LINES = Array.from({ length: GRID_LINES_MAX }, (_, index) => {
+  const line = index + 2;
   return `.from-${line}{grid-column-start:${line}}.to-${line}{grid-column-end:${line}}
-.lines-${line}{--columns:${place}}`;
+.lines-${line}{--columns:${index}}`;
 }).join('');
 
 export const STORY_STYLE = `

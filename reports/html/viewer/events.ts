@@ -20,7 +20,7 @@ export interface RunEvent {
   readonly place: CodePlace | undefined;
   /** False if an operation stands for the event in the list of steps. */
   readonly isStep: boolean;
-  /** From `markLasting`. */
+  /** The attributes of a lasting state. */
   readonly lasting?: Markup | undefined;
 }
 

@@ -7,7 +7,6 @@ import type { Call } from '../../../harness/history/operation.ts';
 import { periodOf, listCallTimes, type Scene } from '../../scene.ts';
 import { markup, type Markup } from '../markup.ts';
 
-/** Times are in nanoseconds since the start of the test. */
 export type Link =
   /** The history index of the operation's invocation or completion. */
   | { readonly operation: number }

@@ -23,9 +23,9 @@ export class RunList {
   show(runs: readonly SuiteRun[], picked: readonly string[]): void {
     const body = element('run-rows', HTMLElement);
     const keys = runs.map((run) => JSON.stringify(run));
-    const rows = runs.map((run, place) => this.#rows.get(keys[place])?.shift() ?? this.#drawRow(run));
+    const rows = runs.map((run, index) => this.#rows.get(keys[index])?.shift() ?? this.#drawRow(run));
     for (const unused of [...this.#rows.values()].flat()) unused.remove();
-    this.#rows = Map.groupBy(rows, (_row, place) => keys[place]);
+    this.#rows = Map.groupBy(rows, (_row, index) => keys[index]);
     // Inserts only the rows that are out of place, because moving a row would clear the text selection in it.
     let next = body.firstElementChild;
     for (const row of rows) {

@@ -49,17 +49,13 @@ export class DiagramControls {
     text: element('trace-text', HTMLInputElement),
     boxes: KINDS.map((kind) => element(`kind-${kind}`, HTMLInputElement)),
   };
-  /** The node of the page's filter. */
-  #pageNode: string | undefined;
-  /** The items that pass the filters. */
-  #items: TraceItems;
+  #pageFilterNode: string | undefined;
+  #filteredItems: TraceItems;
   #selection: Selection | undefined;
   /** The selection that came from a click in the diagram. The view does not move for it. */
   #clicked: Selection | undefined;
-  /** Draws again at the next frame. */
-  readonly #schedule: () => void;
+  readonly #scheduleDraw: () => void;
 
-  /** `choose` asks the viewer to change its selection. */
   constructor(
     { nodes, faults }: PageData,
     { from, to }: TraceData,
@@ -69,12 +65,12 @@ export class DiagramControls {
     this.#nodes = nodes;
     this.#choose = choose;
     this.#allItems = new TraceItems(items);
-    this.#items = this.#allItems;
+    this.#filteredItems = this.#allItems;
     this.view = new TimeView(to + END_MARGIN_NS, from);
     const content = { nodes, faults, spans: computeSpans(items, nodes, to), items: [] };
     this.#diagram = new Diagram(element('diagram-canvas', HTMLCanvasElement), this.view, content);
     this.#list = new TraceList((item) => choose(itemSelection(item)));
-    this.#schedule = createRedrawScheduler(this.#diagram.surface.canvas, () => this.draw());
+    this.#scheduleDraw = createRedrawScheduler(this.#diagram.surface.canvas, () => this.draw());
   }
 
   /** `timeline` is the view of the timeline, for the buttons that go from one to the other. */
@@ -92,7 +88,7 @@ export class DiagramControls {
       this.#filter();
       filtered();
     });
-    this.view.onChange(this.#schedule);
+    this.view.onChange(this.#scheduleDraw);
     onClick('diagram-in', () => this.view.zoom(0.5));
     onClick('diagram-out', () => this.view.zoom(2));
     onClick('diagram-follow', () => this.view.show(timeline.from, timeline.to));
@@ -117,8 +113,8 @@ export class DiagramControls {
 
   /** Follows the page's filter by node, unless the diagram has its own. */
   followNode(node: string | undefined): void {
-    if (node === this.#pageNode) return;
-    this.#pageNode = node;
+    if (node === this.#pageFilterNode) return;
+    this.#pageFilterNode = node;
     this.#controls.node.options[0].text = node === undefined ? 'all' : `${node}, as filtered`;
     this.#filter();
   }
@@ -127,7 +123,7 @@ export class DiagramControls {
   select(selection: Selection | undefined): void {
     this.#selection = selection;
     this.view.anchor = selection?.at;
-    this.#schedule();
+    this.#scheduleDraw();
     if (selection === undefined || selection === this.#clicked) return;
     const { at, call, item } = selection;
     const from = selection.since ?? selection.from;
@@ -138,15 +134,15 @@ export class DiagramControls {
     }
     // Events long before the selection would squeeze its own into a few pixels.
     const earliest = from - Math.max(at - from, CONTEXT_NS);
-    const [first] = stretchTo(this.#items, [from, at], IN_VIEW);
+    const [first] = stretchTo(this.#filteredItems, [from, at], IN_VIEW);
     // For a fault, or a call without a response, the later events are the interesting ones.
     const looksAhead = selection.fault !== undefined || call?.outcome === 'info';
-    const last = looksAhead ? stretchFrom(this.#items, at, IN_VIEW.most)[1] : at;
+    const last = looksAhead ? stretchFrom(this.#filteredItems, at, IN_VIEW.most)[1] : at;
     this.#showAround([Math.max(first, earliest), last]);
   }
 
   draw(): void {
-    const items = this.#items.during(this.view.from, this.view.to);
+    const items = this.#filteredItems.during(this.view.from, this.view.to);
     this.#diagram.set({ items, selection: this.#selection });
     this.#diagram.draw();
     this.#list.show(items);
@@ -169,11 +165,11 @@ export class DiagramControls {
   }
 
   #step(direction: 1 | -1, where: 'time' | 'lane'): void {
-    const { all } = this.#items;
+    const { all } = this.#filteredItems;
     const selected = this.#selection?.item;
     if (selected === undefined) {
       const { from, to } = this.view;
-      const first = this.#items.during(from, to).find(({ time }) => time >= from);
+      const first = this.#filteredItems.during(from, to).find(({ time }) => time >= from);
       if (first !== undefined) this.#choose(itemSelection(first));
       return;
     }
@@ -194,17 +190,17 @@ export class DiagramControls {
   #filter(): void {
     const { node, type, text, boxes } = this.#controls;
     const filter: TraceFilter = {
-      kinds: new Set(KINDS.filter((_, place) => boxes[place].checked)),
-      node: node.value || this.#pageNode,
+      kinds: new Set(KINDS.filter((_, index) => boxes[index].checked)),
+      node: node.value || this.#pageFilterNode,
       type: type.value || undefined,
       text: text.value.trim().toLowerCase() || undefined,
     };
     const allItems = this.#allItems.all;
-    this.#items = new TraceItems(allItems.filter((item) => passesTrace(filter, item)));
+    this.#filteredItems = new TraceItems(allItems.filter((item) => passesTrace(filter, item)));
     const hidden = KINDS.flatMap((kind) => (filter.kinds.has(kind) ? [] : TRACE_KINDS[kind]));
     const active = nameFilters({ node: filter.node, type: filter.type, text: filter.text }, hidden);
-    const note = drawNote(active, countMatches(this.#items.all.length, allItems.length, 'event'));
+    const note = drawNote(active, countMatches(this.#filteredItems.all.length, allItems.length, 'event'));
     element('diagram-note', HTMLElement).replaceChildren(...note);
-    this.#schedule();
+    this.#scheduleDraw();
   }
 }

@@ -7,7 +7,7 @@
  */
 import { getOrInsert } from '../../../../harness/base/collections.ts';
 import type { FaultRecord } from '../../../../harness/store/results.ts';
-import { drawFaultRows, FAULT_ROW, faultAt, faultRows, labelFaultRows } from '../fault-rows.ts';
+import { drawFaultRows, FAULT_ROW_HEIGHT, faultAt, faultRows, labelFaultRows } from '../fault-rows.ts';
 import { isLeading, type NodeSpans, type Span } from './node-spans.ts';
 import {
   AXIS_HEIGHT,
@@ -23,7 +23,6 @@ import { type TimeView, clamp } from '../view.ts';
 import type { Selection } from '../viewer/selection.ts';
 import { Labels } from './labels.ts';
 
-/** Lanes shrink if there are many nodes. */
 const LANE_HEIGHT = { max: 56, min: 36, shared: 180 } as const;
 /** With more items than this in view, the diagram draws histograms. */
 export const ARROWS_MAX = 1500;
@@ -32,7 +31,6 @@ const CLIENT_LINES_MAX = 120;
 const HIT_DISTANCE = 8;
 /** The arrow of a lost message ends at this fraction of its way. */
 const LOST_SHARE = 0.45;
-/** Width of the histograms' bars, in pixels. */
 const BAR_WIDTH = 4;
 
 export interface DiagramContent {
@@ -58,7 +56,7 @@ export class Diagram {
     this.#view = view;
     this.#content = content;
     this.#faultRows = faultRows(content.faults);
-    this.#laneIndices = new Map(content.nodes.map((node, place) => [node, place]));
+    this.#laneIndices = new Map(content.nodes.map((node, index) => [node, index]));
   }
 
   /** Takes effect at the next `draw`. */
@@ -66,7 +64,6 @@ export class Diagram {
     this.#content = { ...this.#content, ...change };
   }
 
-  /** Whether there are too many items to draw each one. */
   get crowded(): boolean {
     return this.#content.items.length > ARROWS_MAX;
   }
@@ -93,7 +90,7 @@ export class Diagram {
     const { nodes, faults, items, selection } = this.#content;
     const labels = new Labels(this.surface);
     this.#laneHeight = clamp(LANE_HEIGHT.shared / nodes.length, LANE_HEIGHT.min, LANE_HEIGHT.max);
-    const lanesTop = AXIS_HEIGHT + this.#faultRows.length * FAULT_ROW;
+    const lanesTop = AXIS_HEIGHT + this.#faultRows.length * FAULT_ROW_HEIGHT;
     this.#clientsY = lanesTop + 18;
     const height = Math.ceil(this.#laneY(nodes.length - 1) + this.#laneHeight / 2 + 4);
     const { surface } = this;
@@ -131,7 +128,7 @@ export class Diagram {
     const x1 = this.surface.x(time);
     const y1 = this.#laneY(this.#laneIndex(node));
     if (to === undefined) {
-      const y = y1 + LANE_OFFSETS[kind];
+      const y = y1 + Y_OFFSETS[kind];
       return { x1, y1: y, x2: x1, y2: y };
     }
     const y2 = this.#laneY(this.#laneIndex(to));
@@ -162,13 +159,11 @@ export class Diagram {
     for (const span of away) this.#drawAway(span, y);
   }
 
-  /** The leader has a thick line. */
   #drawLeading(span: Span, y: number): void {
     const { from, to } = this.#visibleExtent(span);
     if (to > from) this.surface.fill('good', from, y - 3, Math.max(2, to - from), 6);
   }
 
-  /** Writes the role that a node reports above the start of its span. */
   #labelRoles(node: string, labels: Labels): void {
     const { context } = this.surface;
     const y = this.#laneY(this.#laneIndex(node)) - 11;
@@ -316,8 +311,7 @@ export class Diagram {
   }
 }
 
-/** Vertical distance of an item from its lane, in pixels. */
-const LANE_OFFSETS: Readonly<Record<TraceItem['kind'], number>> = {
+const Y_OFFSETS: Readonly<Record<TraceItem['kind'], number>> = {
   message: 0,
   request: -8,
   reply: -8,

@@ -7,11 +7,9 @@ export interface Span {
   readonly to: number;
   /** `down`, `paused` or a role. */
   readonly what: string;
-  /** Epoch of the role, if the node reports one. */
   readonly epoch?: number;
 }
 
-/** Spans of one node, in order of time. */
 export interface NodeSpans {
   /** When the node was down or paused. */
   readonly away: readonly Span[];

@@ -4,7 +4,6 @@ import { lowerBound } from '../../../../harness/base/searching.ts';
 
 export type TraceKind = 'message' | 'request' | 'reply' | 'state' | 'life' | 'timer' | 'disk';
 
-/** The names that the page shows. */
 export const TRACE_KINDS: Readonly<Record<TraceKind, string>> = {
   message: 'messages',
   request: "clients' requests",
@@ -15,14 +14,11 @@ export const TRACE_KINDS: Readonly<Record<TraceKind, string>> = {
   timer: 'timers',
 };
 
-/** One event. Times in nanoseconds since the start of the test. */
+/** One event. For a message, `time` is when it was sent, `node` is its sender, and `to` is its receiver. */
 export interface TraceItem {
   readonly kind: TraceKind;
-  /** For a message: when it was sent. */
   readonly time: number;
-  /** For a message: its sender. */
   readonly node: string;
-  /** For a message: its receiver. */
   readonly to?: string;
   /** For a message: when it arrived or was lost. Absent if it was still in transit at the end. */
   readonly end?: number;
@@ -30,7 +26,6 @@ export interface TraceItem {
   readonly fate?: string;
   /** The type of a message, the path of a request, or the action on a disk or a node. */
   readonly type: string;
-  /** All other fields. */
   readonly content: Json;
 }
 
@@ -64,8 +59,8 @@ export class TraceItems {
     this.all = all;
     this.#times = new Float64Array(all.length);
     let longest = 0;
-    all.forEach((item, place) => {
-      this.#times[place] = item.time;
+    all.forEach((item, index) => {
+      this.#times[index] = item.time;
       longest = Math.max(longest, endTime(item) - item.time);
     });
     this.#longest = longest;
@@ -75,8 +70,8 @@ export class TraceItems {
   during(from: number, to: number): TraceItem[] {
     const first = lowerBound(this.#times, from - this.#longest);
     const found: TraceItem[] = [];
-    for (let place = first; place < this.all.length; place++) {
-      const item = this.all[place];
+    for (let index = first; index < this.all.length; index++) {
+      const item = this.all[index];
       if (item.time > to) break;
       if (endTime(item) >= from) found.push(item);
     }
@@ -109,10 +104,7 @@ export function stretchFrom({ all }: TraceItems, from: number, most: number): re
   return [from, later.slice(0, most).at(-1)?.time ?? from];
 }
 
-/**
- * Adjusts the start of a period: it begins earlier if there would be fewer than `least` items, and later if there would
- * be more than `most`.
- */
+/** Moves the start of a period until the period has between `least` and `most` items. */
 export function stretchTo(
   { all }: TraceItems,
   [from, to]: readonly [from: number, to: number],

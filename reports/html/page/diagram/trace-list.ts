@@ -13,7 +13,6 @@ export class TraceList {
   #items: readonly TraceItem[] = [];
   #page = 0;
 
-  /** A click on an item's time calls `choose`. */
   constructor(choose: (item: TraceItem) => void) {
     this.#choose = choose;
     this.#frame.addEventListener('toggle', () => this.#turnTo(0));

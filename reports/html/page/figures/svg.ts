@@ -66,7 +66,6 @@ function tracePseudoElement(parent: Element, which: string): Element[] {
   return [tag('g', { transform }, ...traceBox(box, style))];
 }
 
-/** The background and the borders of a box. */
 function traceBox(box: DOMRect, style: CSSStyleDeclaration): Element[] {
   const polygon = polygonPath(box, style.clipPath);
   const edges = polygon === undefined ? edgePaths(box, style) : [polygon];

@@ -26,7 +26,7 @@ export function drawExchanges(
   if (allExchanges === undefined) return [];
   const recorded = findExchanges(allExchanges, invoke.index);
   const { exchanges = [], omitted = 0 } = recorded ?? {};
-  const rows = exchanges.map((exchange, place) => drawExchange(exchange, place === exchanges.length - 1));
+  const rows = exchanges.map((exchange, index) => drawExchange(exchange, index === exchanges.length - 1));
   const hint = (words: string): HTMLElement => make('p', { className: 'hint' }, words);
   // The record keeps the first and the last requests, so the gap is in the middle.
   if (omitted > 0) rows.splice(rows.length / 2, 0, hint(`${plural(omitted, 'more request')}, not kept`));

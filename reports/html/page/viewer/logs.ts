@@ -29,12 +29,10 @@ export class LogTable {
   readonly #node = element('log-node', HTMLSelectElement);
   readonly #level = element('log-level', HTMLSelectElement);
   readonly #text = element('log-text', HTMLInputElement);
-  /** The node of the page's filter. */
-  #pageNode: string | undefined;
-  /** The lines that pass the filters. */
-  #lines: readonly LogLine[] = [];
+  #pageFilterNode: string | undefined;
+  #filteredLines: readonly LogLine[] = [];
   #selection: Selection | undefined;
-  /** The position in `#lines` of the table's first line. */
+  /** The position of the table's first line among the filtered lines. */
   #first = 0;
 
   /** `lines` must be in order of time. A click on a line's time calls `choose`. */
@@ -56,14 +54,13 @@ export class LogTable {
 
   /** Follows the page's filter by node, unless the logs have their own. Takes effect at the next `show`. */
   followNode(node: string | undefined): void {
-    if (node === this.#pageNode) return;
-    this.#pageNode = node;
+    if (node === this.#pageFilterNode) return;
+    this.#pageFilterNode = node;
     this.#node.options[0].text = node === undefined ? 'all nodes' : `${node}, as filtered`;
     this.#forgetPage();
     this.#filter();
   }
 
-  /** Undefined if there is no line at this position of all lines. */
   selectionAt(place: number): Selection | undefined {
     if (!(place in this.#allLines)) return undefined;
     const { node, event, ms } = this.#allLines[place];
@@ -75,7 +72,7 @@ export class LogTable {
     this.#selection = selection;
     const firstInAddress = Number.parseInt(this.#address.get(FIRST_LINE) ?? '') - 1;
     this.#draw(
-      firstInAddress in this.#lines ? firstInAddress : this.#findMoment() - PAGE_LINES * BEFORE_SHARE,
+      firstInAddress in this.#filteredLines ? firstInAddress : this.#findMoment() - PAGE_LINES * BEFORE_SHARE,
     );
     const now = this.#body.querySelector<HTMLElement>('.now');
     const frame = this.#frame;
@@ -88,26 +85,28 @@ export class LogTable {
   }
 
   #filter(): void {
-    const node = this.#node.value || this.#pageNode;
+    const node = this.#node.value || this.#pageFilterNode;
     const text = this.#text.value.trim().toLowerCase();
     const level = this.#level.selectedIndex;
-    this.#lines = this.#allLines.filter(
+    this.#filteredLines = this.#allLines.filter(
       (line) =>
         (node === undefined || line.node === node) &&
         LEVELS.indexOf(line.level) >= level &&
         (text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text)),
     );
-    const [found, total] = [this.#lines, this.#allLines].map(({ length }) => formatCount(length));
+    const [found, total] = [this.#filteredLines, this.#allLines].map(({ length }) => formatCount(length));
     element('log-count', HTMLElement).textContent =
-      this.#lines.length === 0 ? `No line matches the filters (0 of ${total})` : `${found} of ${total} lines`;
+      this.#filteredLines.length === 0
+        ? `No line matches the filters (0 of ${total})`
+        : `${found} of ${total} lines`;
   }
 
   /** The position of the first line after the selected moment, or -1 without a selection. */
   #findMoment(): number {
     if (this.#selection === undefined) return -1;
     const untilThen = { ...this.#selection, from: -Infinity, to: this.#selection.at };
-    const isLater = (place: number): boolean => !includesTime(untilThen, this.#lines[place].ms * 1e6);
-    return firstIndexWhere(0, this.#lines.length, isLater);
+    const isLater = (place: number): boolean => !includesTime(untilThen, this.#filteredLines[place].ms * 1e6);
+    return firstIndexWhere(0, this.#filteredLines.length, isLater);
   }
 
   #turnPage(direction: 1 | -1): void {
@@ -119,7 +118,9 @@ export class LogTable {
 
   #draw(first: number): void {
     this.#first = Math.max(0, first);
-    const rows = this.#lines.slice(this.#first, this.#first + PAGE_LINES).map((line) => this.#row(line));
+    const rows = this.#filteredLines
+      .slice(this.#first, this.#first + PAGE_LINES)
+      .map((line) => this.#row(line));
     const moment = this.#findMoment() - this.#first;
     if (this.#selection !== undefined && moment >= 0 && moment <= rows.length) {
       const { at, title } = this.#selection;
@@ -128,7 +129,7 @@ export class LogTable {
     }
     this.#body.replaceChildren(...rows);
     this.#earlier.hidden = this.#first === 0;
-    this.#later.hidden = this.#first + PAGE_LINES >= this.#lines.length;
+    this.#later.hidden = this.#first + PAGE_LINES >= this.#filteredLines.length;
   }
 
   #row(line: LogLine): HTMLTableRowElement {

@@ -29,10 +29,9 @@ export class MomentPanel {
     this.logs = new LogTable(unpackLogs(data.logs), address, choose);
   }
 
-  /** The events that belong in the list of steps. */
   listSteps(): Selection[] {
-    return this.#events.flatMap(({ dataset }, place) =>
-      dataset.step === undefined ? [] : readPeriod(`step-${place}`, dataset, Number(dataset.time)),
+    return this.#events.flatMap(({ dataset }, index) =>
+      dataset.step === undefined ? [] : readPeriod(`step-${index}`, dataset, Number(dataset.time)),
     );
   }
 

@@ -96,7 +96,6 @@ function describeRole({ what, epoch }: Span): string {
   return epoch === undefined ? what : `${what}, epoch ${epoch}`;
 }
 
-/** What the fault does to this node. Empty if it leaves the node alone. */
 function describeEffect(fault: FaultRecord, node: string): string[] {
   const { sides, links, flaps, by, state } = readEffect(fault);
   const again = flaps === true ? ' again and again' : '';

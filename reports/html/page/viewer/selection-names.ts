@@ -42,7 +42,6 @@ export class SelectionNames {
     return item === undefined ? name : `event-${this.#selectable.items.indexOf(item)}`;
   }
 
-  /** Returns `fallback` if nothing has this name. */
   find(name: string | undefined, fallback: Selection | undefined): Selection | undefined {
     if (name === undefined) return fallback;
     return name === NOTHING ? undefined : (this.#lookUp(name) ?? fallback);

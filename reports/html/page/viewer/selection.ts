@@ -12,7 +12,6 @@ import type { Fact } from '../dom.ts';
 import { faultName } from '../fault-rows.ts';
 import { toSecondsField } from '../view.ts';
 
-/** Times are in nanoseconds since the start of the test. */
 export interface Selection {
   readonly title: string;
   readonly from: number;
@@ -22,7 +21,6 @@ export interface Selection {
   readonly call?: PlacedCall;
   readonly fault?: FaultRecord;
   readonly item?: TraceItem;
-  /** An operation that the audit has sent outside the history. */
   readonly repeat?: FailedAttempt;
   readonly isOutage?: boolean;
   /** For a lasting state: when the events began that led to it. The messages and the code are those from then on. */

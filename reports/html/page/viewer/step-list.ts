@@ -13,12 +13,10 @@ import { onKeys } from '../input.ts';
 import { clamp } from '../view.ts';
 import { callSelection, type Selection, isSentByAudit } from './selection.ts';
 
-/** The list has this many steps before and after the one for which it was drawn. */
 const STEPS_AROUND = 60;
 const MARKED_MAX = 50;
 const PAGE_STEPS = 10;
 
-/** What the viewer knows about a step beyond its selection. */
 export interface StepLook {
   readonly isMarked: boolean;
   readonly isCulprit: boolean;
@@ -130,7 +128,7 @@ export class StepList {
   #draw(middle: number): void {
     this.#drawnAround = middle;
     const count = this.#order.length;
-    const near = Array.from({ length: 2 * STEPS_AROUND + 1 }, (_, place) => middle - STEPS_AROUND + place);
+    const near = Array.from({ length: 2 * STEPS_AROUND + 1 }, (_, index) => middle - STEPS_AROUND + index);
     const marked = this.#markedRows.map((row) => this.#order.indexOf(row));
     const positions = [...new Set([...near, ...marked])].filter(
       (position) => position >= 0 && position < count,

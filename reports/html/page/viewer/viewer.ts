@@ -43,7 +43,6 @@ export class Viewer {
   readonly #filters: Filters;
   readonly #steps: StepList;
   readonly #moment: MomentPanel;
-  /** Undefined if the run was not traced. */
   readonly #diagram: DiagramControls | undefined;
   readonly #audit: Audit | undefined;
   readonly #schedule: () => void;
@@ -52,8 +51,7 @@ export class Viewer {
   #filtered = UNFILTERED;
   #lanes: readonly Lane[];
   #selection: Selection | undefined;
-  /** The operations of the marked problem. */
-  #marked: readonly PlacedCall[] = [];
+  #markedCalls: readonly PlacedCall[] = [];
   /** What is drawn red: the problem's impossible operations, or its moment if it has no operations. */
   #culprits: readonly Selection[] = [];
 
@@ -87,7 +85,7 @@ export class Viewer {
     this.#steps = new StepList(calls, [...faults.map(faultSelection), ...steps], {
       choose: select,
       findLook: (step) => ({
-        isMarked: this.#marked.some(({ row }) => row === step.call?.row),
+        isMarked: this.#markedCalls.some(({ row }) => row === step.call?.row),
         isCulprit: this.#isCulprit(step),
         hasCode: step.fault === undefined && this.#moment.findCode(step).length > 0,
       }),
@@ -159,7 +157,7 @@ export class Viewer {
   /** If the address lacks a field or has a wrong one, the page shows its default: the failure, if there is one. */
   #readAddress(): void {
     const address = this.#address;
-    const named = this.#problemLinks.find((_, place) => String(place) === address.get('marked'));
+    const named = this.#problemLinks.find((_, index) => String(index) === address.get('marked'));
     const problem = named ?? this.#problemLinks.find(({ id }) => id === FAILURE_ID);
     this.view.reset();
     this.#diagram?.showStart();
@@ -177,7 +175,7 @@ export class Viewer {
     culprits: readonly Selection[],
   ): void {
     this.#markedProblem = problem;
-    this.#marked = calls;
+    this.#markedCalls = calls;
     this.#culprits = culprits;
     this.#steps.mark(calls.map(({ row }) => row));
   }
@@ -205,7 +203,7 @@ export class Viewer {
     const selection = this.#selection;
     const { call, fault, repeat } = selection ?? {};
     const { isShown, isRepeatShown } = this.#filtered;
-    this.#timeline.set({ selection, isShown, marked: this.#marked.filter(({ row }) => isShown(row)) });
+    this.#timeline.set({ selection, isShown, marked: this.#markedCalls.filter(({ row }) => isShown(row)) });
     this.#moment.show(selection, {
       isCulprit: selection !== undefined && this.#isCulprit(selection),
       isHidden: call === undefined ? repeat !== undefined && !isRepeatShown(repeat) : !isShown(call.row),

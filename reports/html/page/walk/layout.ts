@@ -10,7 +10,6 @@ const GAP = 2;
 
 export interface WalkItem {
   readonly call: Call;
-  /** Least width of the bar. */
   readonly width: number;
   /** Least distance from the call's point to the next one. Absent if the call has no point. */
   readonly stateWidth?: number;

@@ -34,16 +34,16 @@ export function walkPicture(steps: readonly Step[], others: readonly Call[]): HT
   const processes = [...new Set(items.map(({ call }) => Number(call.invoke.process)))].sort((a, b) => a - b);
   const rows = items.map(({ call }) => 1 + processes.indexOf(Number(call.invoke.process)));
   const end = Math.max(...bars.map(({ to }) => to)) + 2;
-  const calls = items.map(({ call }, place) => {
-    const step = steps.at(place);
+  const calls = items.map(({ call }, index) => {
+    const step = steps.at(index);
     const stepLook = step?.possible ? 'taken' : 'stuck';
     const look = step === undefined ? 'aside' : stepLook;
     const open = (call.completion?.type ?? 'info') === 'info' ? ' walk-open' : '';
-    return tagWithStep(step, box(`walk-${look}${open}`, callWords(call), bars[place], rows[place]));
+    return tagWithStep(step, box(`walk-${look}${open}`, callWords(call), bars[index], rows[index]));
   });
-  const points = steps.map((_, place) => ({
-    x: bars[place].point * CHARACTER_WIDTH,
-    y: rows[place] * ROW_HEIGHT + BAR_HEIGHT,
+  const points = steps.map((_, index) => ({
+    x: bars[index].point * CHARACTER_WIDTH,
+    y: rows[index] * ROW_HEIGHT + BAR_HEIGHT,
   }));
   const parts = [stateRow(steps, bars, end), ...calls, ...drawOrder(steps, points)];
   const plot = make('div', { className: 'walk-plot' }, ...parts);
@@ -62,11 +62,11 @@ function labelWidth(words: string): number {
 
 /** A box from each change of the state to the next one. */
 function stateRow(steps: readonly Step[], bars: readonly WalkBar[], end: number): HTMLElement {
-  const changes = steps.flatMap(({ possible, before, after }, place) =>
-    possible && before !== after ? [{ from: bars[place].point, state: after }] : [],
+  const changes = steps.flatMap(({ possible, before, after }, index) =>
+    possible && before !== after ? [{ from: bars[index].point, state: after }] : [],
   );
-  const boxes = [{ from: 0, state: steps[0].before }, ...changes].map(({ from, state }, place) => {
-    const to = changes.at(place)?.from ?? Math.max(end, from + labelWidth(state));
+  const boxes = [{ from: 0, state: steps[0].before }, ...changes].map(({ from, state }, index) => {
+    const to = changes.at(index)?.from ?? Math.max(end, from + labelWidth(state));
     return box('walk-state', state, { from, to }, 0);
   });
   return make('div', { className: 'walk-states' }, ...boxes);
@@ -75,8 +75,8 @@ function stateRow(steps: readonly Step[], bars: readonly WalkBar[], end: number)
 /** A point for each step, and a line to it from the last possible step before it. */
 function drawOrder(steps: readonly Step[], points: readonly Point[]): HTMLElement[] {
   let last: Point | undefined;
-  return steps.flatMap((step, place) => {
-    const point = points[place];
+  return steps.flatMap((step, index) => {
+    const point = points[index];
     const start = last ?? point;
     if (step.possible) last = point;
     const look = step.possible ? '' : ' walk-stuck';

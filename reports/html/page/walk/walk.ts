@@ -15,7 +15,6 @@ import { onKeys } from '../input.ts';
 import { walkPicture } from './picture.ts';
 import { Steps, type Step } from './steps.ts';
 
-/** The picture has this many steps before and after the step for which it was drawn. */
 const STEPS_AROUND = 24;
 
 /** Shows the first linearization, if there is one. Each `button[data-walk]` opens the one of its problem group. */
@@ -92,7 +91,7 @@ class Walk {
       this.#drawnAround = current;
       const from = Math.max(0, current - STEPS_AROUND);
       const to = Math.min(steps.count, current + STEPS_AROUND + 1);
-      const near = Array.from({ length: to - from }, (_, place) => steps.at(from + place));
+      const near = Array.from({ length: to - from }, (_, index) => steps.at(from + index));
       this.#picture.replaceChildren(walkPicture(near, steps.othersDuring(near)));
     }
     for (const part of this.#picture.querySelectorAll<HTMLElement>('[data-step]'))
