@@ -131,6 +131,7 @@ const registerOperations = {
   },
 };
 
+/** A workload of transactions, with the checkers `isolation` and `durability`. */
 type Transactions<Name extends string, Declared> = TypedWorkload<Name, Declared, 'isolation' | 'durability'>;
 
 /** The type of `listAppend` and `rwRegister`. */
