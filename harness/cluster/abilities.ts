@@ -38,7 +38,6 @@ type Trait =
   /** It changes which nodes the cluster has, or which program they run. */
   | 'reshaping';
 
-/** How a runtime provides an ability. */
 export interface Way {
   /** `native`: by the same mechanism as in production, or by the simulator. `emulated`: by splitbrain's code. */
   readonly means: 'native' | 'emulated';
@@ -314,13 +313,11 @@ export function getAbilities(platform: Platform): Abilities {
   return new Map(ROWS.flatMap(([ability, { [platform]: way }]) => (way ? [[ability, way] as const] : [])));
 }
 
-/** The abilities that have any of these traits. */
 export function listAbilities(...wanted: Trait[]): Ability[] {
   const rows = ROWS.filter(([, { traits = [] }]) => wanted.some((trait) => traits.includes(trait)));
   return rows.map(([ability]) => ability);
 }
 
-/** Gives each of these abilities the same reason for being missing. */
 export function explainLack(abilities: Iterable<Ability>, why: string): Lacks {
   return Object.fromEntries([...abilities].map((ability) => [ability, why]));
 }

@@ -12,7 +12,6 @@ export interface DatabaseAddress {
   readonly name: string;
   /** The `protocol` of that role, such as `postgres`. */
   readonly wire: string;
-  /** `host:port`. */
   readonly address: string;
   /** Whether it is an `httpMock`, which keeps the requests that it receives. */
   readonly isMock?: boolean;
@@ -82,7 +81,6 @@ export interface TracedStatement extends Statement, Position {
   readonly id: number;
   /** The same as `traits.template`, except that a commit is named after the last write of its transaction. */
   readonly template: string;
-  /** See `Traits.pollName`. */
   readonly pollName: string;
   readonly traits: Traits;
   readonly reading: Reading;
@@ -127,7 +125,6 @@ export interface Application {
    * With `isPatient`, also if a type is about to lose another of its `turns`, or to be retried for the last time.
    */
   awaitsCommit(isPatient?: boolean): Promise<boolean>;
-  /** The services to which an instance has connected through their proxies. */
   listUsedServices(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */
   resetConnections(instance: NodeId): Promise<number>;
@@ -141,17 +138,14 @@ export interface Application {
   steer(breakpoint?: Breakpoint): Promise<void>;
   /** Makes the polls with these names wait at their proxies, and lets all others go. */
   gate(names: readonly string[]): Promise<void>;
-  /** Lets the poll with this id go on. */
   admit(service: NodeId, id: number): Promise<void>;
   /** Discards the held and gated statements of an instance that has been killed. */
   drop(instance: NodeId): Promise<void>;
   /** The names of the statements with which instances had looked for jobs before the first `steer`. */
   listEarlyPolls(): Promise<string[]>;
-  /** The nodes that have connected to a service through its proxy. */
   listCallers(): Promise<NodeId[]>;
   /** The statements since `steer`, as one trace for each of `services`. */
   takeTraces(): Promise<Trace[]>;
-  /** Whether the code of any instance has called `step()` yet. */
   hasSteps(): Promise<boolean>;
   /**
    * Holds the instance's next `step()` for `holdMs`, or until the returned function is called. Undefined if no step

@@ -37,7 +37,6 @@ export async function callNode(
   return isSent ? { kind: 'lost', error } : unreachable(error);
 }
 
-/** Converts an HTTP response, as harness/node/client-port.ts writes it, into a reply. */
 function parseReply(status: number, text: string): Reply {
   const body = tryParseJson(text);
   if (body === undefined) {

@@ -9,7 +9,6 @@ import type { DiskOperation } from '../node/fault-state.ts';
 import { linkName, type ClockSkew, type DiskTrouble, type Link, type LinkShape } from './cluster.ts';
 import type { FullCluster } from './full-cluster.ts';
 
-/** The disturbances that one fault asks for. */
 export type Condition =
   | { readonly of: 'links'; readonly links: readonly Link[]; readonly shape: LinkShape }
   | { readonly of: 'clocks'; readonly skews: ReadonlyMap<NodeId, ClockSkew> }
@@ -23,9 +22,7 @@ interface Effects {
   links: LinkShape;
   clocks: ClockSkew;
   disks: DiskTrouble;
-  /** Extra milliseconds for each event. */
   pace: number;
-  /** Share of a processor. */
   processors: number;
   /** Whether the node is out of file descriptors. */
   descriptors: boolean;
@@ -38,9 +35,7 @@ type Place<K extends Kind> = K extends 'links' ? Link : NodeId;
 interface Rules<K extends Kind> {
   readonly none: Effects[K];
   readonly add: (a: Effects[K], b: Effects[K]) => Effects[K];
-  /** The links or nodes that a condition disturbs, and its effect on each. */
   readonly effects: (condition: ConditionOfKind<K>) => Iterable<readonly [Place<K>, Effects[K]]>;
-  /** Applies the new effect to each link or node. */
   readonly apply: (
     cluster: FullCluster,
     changes: readonly (readonly [Place<K>, Effects[K]])[],
@@ -205,7 +200,6 @@ function combine<T>(a: T | undefined, b: T | undefined, join: (a: T, b: T) => T)
 const sum = (a: number | undefined, b: number | undefined): number | undefined =>
   combine(a, b, (one, other) => one + other);
 
-/** The probability that at least one of two independent things happens. */
 const combineChances = (a: number, b: number): number => 1 - (1 - a) * (1 - b);
 
 /** Whether these conditions slow down everything that the node does, so that answers may come too late. */

@@ -15,12 +15,10 @@ export interface Bytes {
 
 export type Contents = ReadonlyMap<string, Bytes>;
 
-/** Overwrites bytes of a file in place, or truncates it. */
 export type Edit =
   | { readonly file: string; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly file: string; readonly length: number };
 
-/** The edits to apply, and a description of the damage for the caller. */
 export interface Damage<T> {
   readonly edits: readonly Edit[];
   readonly done: readonly T[];
@@ -28,7 +26,6 @@ export interface Damage<T> {
 
 /** Size of a block: the classic sector size. Small disks get smaller blocks. */
 const BLOCK_BYTES = 512;
-/** Minimum number of blocks that a small disk is divided into. */
 const BLOCKS_MIN = 8;
 
 /** Flips a bit at each place. Here a place selects a bit, not a byte. */
@@ -58,7 +55,6 @@ export function unflipBits(contents: Contents, bits: readonly FlippedBit[]): rea
   return files.edits;
 }
 
-/** Truncates a file at each place, one after the other. */
 export function truncateFiles(contents: Contents, places: readonly number[]): Damage<TruncatedFile> {
   const files = new EditedFiles(contents);
   const done = places.flatMap((place): TruncatedFile[] => {
@@ -148,7 +144,6 @@ class EditedFiles {
     return undefined;
   }
 
-  /** The beginning of the block that contains this place. */
   blockAt(place: number, size: number): BlockPlace | undefined {
     const at = this.locate(place);
     return at === undefined ? undefined : { file: at.file, offset: at.offset - (at.offset % size) };

@@ -25,7 +25,6 @@ const ZEROS = Buffer.alloc(65_536);
 
 export class Directory {
   readonly path: string;
-  /** The identity of the file in which each bit was flipped. */
   readonly #flippedIn = new Map<string, string>();
   readonly #chosenFiles = new Set<string>();
 
@@ -44,15 +43,13 @@ export class Directory {
 
   unflip(bits: readonly FlippedBit[]): void {
     this.#damage((files) => {
-      const inSameFile = bits.filter(
-        (bit) => this.#flippedIn.get(toKey(bit)) === files.get(bit.file)?.identity,
-      );
+      const isInSameFile = (bit: FlippedBit): boolean =>
+        this.#flippedIn.get(toKey(bit)) === files.get(bit.file)?.identity;
+      const kept = bits.filter(isInSameFile);
       // Damage may be repaired long after it was done, when the program has used the byte for something else.
       const isUnchanged = ({ file, offset }: FlippedBit): boolean =>
-        inSameFile.some(
-          (bit) => bit.file === file && bit.offset === offset && bit.is === this.byte(file, offset),
-        );
-      return { edits: unflipBits(files, inSameFile.filter(isUnchanged)), done: [] };
+        kept.some((bit) => bit.file === file && bit.offset === offset && bit.is === this.byte(file, offset));
+      return { edits: unflipBits(files, kept.filter(isUnchanged)), done: [] };
     });
     for (const bit of bits) this.#flippedIn.delete(toKey(bit));
   }
@@ -69,7 +66,6 @@ export class Directory {
     return this.#listFiles('').length > 0;
   }
 
-  /** Undefined if the file is missing or too short. */
   byte(name: string, offset: number): number | undefined {
     const file = ifReachable(() => new OpenFile(join(this.path, name)));
     try {
@@ -155,7 +151,6 @@ class OpenFile implements Bytes {
     return bytes;
   }
 
-  /** The file without its preallocated zeros. */
   usedPart(): Bytes {
     let used = 0;
     for (let end = this.length; end > 0 && used === 0; end -= ZEROS.length) {

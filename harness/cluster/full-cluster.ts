@@ -44,10 +44,8 @@ type Call = (...parameters: unknown[]) => unknown;
 
 /** Adds to a cluster the parts and methods that it lacks; they reject with a UsageError. */
 export function withEveryPart(cluster: Cluster): FullCluster {
-  const parts = Object.keys(PARTS).map(
-    (part) => [part, withRefusingStubs(cluster, part as keyof Parts)] as const,
-  );
-  const added: Record<string, unknown> = Object.fromEntries(parts);
+  const added: Record<string, unknown> = {};
+  for (const part of Object.keys(PARTS)) added[part] = withRefusingStubs(cluster, part as keyof Parts);
   for (const [name, [part, method]] of Object.entries(SHORTCUTS))
     added[name] = (...parameters: unknown[]) => (added[part] as Record<string, Call>)[method](...parameters);
   // A proxy is slow, and every request and probe needs these two.

@@ -20,7 +20,6 @@ export interface FaultLedger
   readonly cluster: FullCluster;
   /** The healthy node that says it leads, with the highest epoch if there are several. */
   readonly findLeader: () => Promise<Leader | undefined>;
-  /** The name of that node. */
   leader(): Promise<NodeId | undefined>;
 }
 
@@ -76,7 +75,6 @@ interface NodeTracker {
   release(node: NodeId): void;
   /** Counts that a fault has stopped or restarted a node, which invalidates the probes that are in progress. */
   noteUpheaval(): void;
-  /** The number of calls of `noteUpheaval` so far. */
   upheavals(): number;
 }
 
@@ -95,7 +93,6 @@ function trackNodes(tracker: MemberTracker): NodeTracker {
   };
 }
 
-/** Counts for each node how many faults have marked it. */
 class NodeCounter {
   readonly #marks: NodeId[] = [];
 
@@ -130,7 +127,6 @@ interface CutTracker {
   cut(links: readonly Link[]): Promise<void>;
   /** Ends the cut that was made with this same array object. A second call does not heal the links of other faults. */
   uncut(links: readonly Link[]): Promise<void>;
-  /** Links cut by any fault in force. */
   cutLinks(): readonly Link[];
 }
 
@@ -254,7 +250,6 @@ function trackDisks(cluster: Cluster, tracker: NodeTracker, imposed: ConditionTr
   };
 }
 
-/** The members of the cluster as its nodes report them. */
 interface MemberTracker {
   /** The members at the last survey. At first these are the nodes that the cluster was started with. */
   members(): readonly NodeId[];

@@ -34,7 +34,6 @@ interface ActiveAmbush {
   readonly died: (moment: string) => void;
 }
 
-/** Holds the desired fault state of each node of a cluster, and delivers it. */
 export class NodeFaultInjector {
   readonly #cluster: InjectableCluster;
   readonly #faultStates = new Map<NodeId, FaultState>();
@@ -131,10 +130,8 @@ export class NodeFaultInjector {
       const reply = await this.#cluster.call(node, '_/trouble', body, REQUEST_TIMEOUT_MS);
       return reply.kind === 'answer' ? undefined : reply.error;
     };
-    const error = await poll(send, (seen) => seen === undefined, {
-      withinMs: DELIVERY_TIMEOUT_MS,
-      everyMs: POLL_MS,
-    });
+    const limits = { withinMs: DELIVERY_TIMEOUT_MS, everyMs: POLL_MS };
+    const error = await poll(send, (seen) => seen === undefined, limits);
     if (error !== undefined) throw new HarnessError(`cannot change the fault settings of ${node}: ${error}`);
   }
 
@@ -172,7 +169,6 @@ export class NodeFaultInjector {
   }
 }
 
-/** The moment at which this log says that its node died in this ambush. */
 function findMomentOfDeath(log: string, id: number): string | undefined {
   const start = log.lastIndexOf(`"${DIED_AT_MOMENT}"`);
   const end = log.indexOf('\n', start);

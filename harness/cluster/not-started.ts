@@ -19,7 +19,6 @@ export interface StartTrouble {
   readonly failure: StartFailure | undefined;
   /** The instance that failed, if it may start without the others. */
   readonly alone: NodeId | undefined;
-  /** Whether the time ran out. */
   readonly isLate: boolean;
   /** Waits for this much longer, and tells whether the node has got ready. */
   readonly awaitLonger: (ms: number) => Promise<boolean>;
@@ -54,14 +53,12 @@ export function createStartError({ node, seen, log, isFirst }: FailedStart): Har
   return new HarnessError(`${node} did not start: ${seen}. ${shown}`);
 }
 
-/** The mistake in the node's program, from the last lines of its log. */
 export function mistakeInLog(node: NodeId, log: string): UsageError | undefined {
   const messages = lastLines(log, LINES_SHOWN).split('\n').map(readCrashMessage);
   const last = messages.findLast((line) => line !== undefined);
   return last === undefined ? undefined : new UsageError(`${node} did not start: ${last}`);
 }
 
-/** The message of a log entry about a crash, or about a start that does not complete. */
 function readCrashMessage(line: string): string | undefined {
   const entry = tryParseJson(line);
   if (!isJsonObject(entry)) return undefined;
@@ -70,12 +67,10 @@ function readCrashMessage(line: string): string | undefined {
   return typeof stack === 'string' ? message + atPlace(userPlaceIn(stack)) : message;
 }
 
-/** The last lines of a text, for an error message. */
 export function lastLines(text: string, count: number): string {
   return text.trim().split('\n').slice(-count).join('\n');
 }
 
-/** Starts the cluster, but rejects as soon as the signal aborts. */
 export async function startUnlessAborted(
   cluster: Pick<Cluster, 'start'>,
   signal?: AbortSignal,

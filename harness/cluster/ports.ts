@@ -85,7 +85,6 @@ function createNoPortError(lowest: number, bound: number): HarnessError {
   );
 }
 
-/** Start of this system's ephemeral range, if it lies within the range of this file. */
 function readEphemeralStart(): number {
   const lowest = Number.parseInt(tryReadFile('/proc/sys/net/ipv4/ip_local_port_range'), 10);
   return lowest > LOWEST_PORT ? lowest : PORT_LIMIT;

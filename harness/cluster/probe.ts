@@ -15,10 +15,8 @@ import { linkName, type Cluster, type Link, type Reply } from './cluster.ts';
  */
 export type LinkProbe = 'heard' | 'silent' | 'unasked';
 
-/** Milliseconds between two requests to a receiver. */
 const POLL_MS = 20;
 const TIMING_POLL_MS = 1;
-/** Milliseconds until a ping is repeated, by default. */
 const ROUND_MS = 250;
 /** Timeout of a request. A busy node answers within it. */
 export const ANSWER_MS = 1000;
@@ -28,7 +26,6 @@ function ask(cluster: Cluster, node: NodeId, path: string, body: JsonObject, ms:
   return cluster.call(node, `_/${path}`, body, ms);
 }
 
-/** The object that the node answered with. Undefined if it did not answer. */
 function readBody(reply: Reply): JsonObject | undefined {
   return reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body : undefined;
 }
@@ -80,7 +77,6 @@ export interface PingCounts {
   readonly heard: number;
   /** All arrivals. A duplicated ping arrives twice. */
   readonly copies: number;
-  /** Arrivals within `onTimeMs`. */
   readonly onTime: number;
 }
 
@@ -166,7 +162,6 @@ export async function probeClock(
   return typeof wall === 'number' ? wall - (asked + time.wall()) / 2 : undefined;
 }
 
-/** The result of writing a small file durably. */
 export interface DiskProbe {
   readonly written: boolean;
   /** Duration by the node's own clock. */
@@ -174,7 +169,6 @@ export interface DiskProbe {
   readonly error?: string;
 }
 
-/** Makes the node write to its disk. Undefined if it does not answer. */
 export async function probeDisk(
   cluster: Cluster,
   node: NodeId,
@@ -200,7 +194,6 @@ export async function probeByte(
 }
 
 export interface RoleProbe {
-  /** Whether the node says that it leads. */
   readonly leads: boolean;
   /** Term, ballot or epoch of the role, or 0. */
   readonly epoch: number;
@@ -210,7 +203,6 @@ export interface RoleProbe {
   readonly group?: string;
 }
 
-/** Undefined if the node does not answer. */
 export async function probeRole(
   cluster: Cluster,
   node: NodeId,
@@ -281,7 +273,6 @@ export async function probeProcessor(
   return { cpuMs: Number(body['cpuMs']), ms: Number(body['ms']) };
 }
 
-/** Whether the node says that its program has started. */
 export async function probeHealth(cluster: Cluster, node: NodeId, timeoutMs: number): Promise<boolean> {
   const reply = await ask(cluster, node, 'health', {}, timeoutMs);
   return reply.kind === 'answer';

@@ -14,7 +14,6 @@ import { type GroupMember, NodeGroup, unreachable } from './node-group.ts';
 
 interface RealNode extends GroupMember {
   readonly endpoint: string;
-  /** Why the node must not be dialled, if so. */
   readonly unreachableReason: string | undefined;
   throttle(share: number): Promise<void>;
   /** Writes the file from which the node reads its fault state (harness/node/fault-state.ts). */
@@ -29,7 +28,6 @@ export abstract class RealCluster<Member extends RealNode> extends NodeGroup<Mem
   readonly time: ClusterTime = realTime();
   protected readonly plan: ClusterPlan;
   protected readonly pool = new HttpPool();
-  /** Injects the faults that nodes cause in themselves. */
   protected readonly injector = new NodeFaultInjector({
     call: (...request) => this.call(...request),
     state: (node) => this.state(node),
@@ -68,7 +66,6 @@ export abstract class RealCluster<Member extends RealNode> extends NodeGroup<Mem
     await this.injector.tell(node);
   }
 
-  /** The module of this version of the program. */
   protected requireVersion(version: string): string {
     const module = this.plan.versions?.[version];
     if (module !== undefined) return module;

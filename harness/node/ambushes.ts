@@ -26,7 +26,6 @@ export class Ambushes {
     return this.#active !== undefined;
   }
 
-  /** Call at each start of the node. */
   begin(): Moments {
     this.moments = new Moments({
       now: () => this.#options.now(),
@@ -37,7 +36,6 @@ export class Ambushes {
     return this.moments;
   }
 
-  /** Call when the node is down. */
   end(): void {
     this.moments?.lay(undefined);
     this.moments = undefined;

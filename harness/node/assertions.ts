@@ -64,7 +64,6 @@ export function rarely(name: string): boolean {
   return findAssertions()?.isRare(name) ?? false;
 }
 
-/** For runtimes: says how to find the assertions of the node whose code is running. */
 export function setAssertionsFinder(find: () => NodeAssertions | undefined): void {
   findAssertions = find;
 }
@@ -75,13 +74,11 @@ export interface AssertionsPlan {
   readonly log: (...entry: Logged) => void;
   /** Milliseconds since the epoch, without clock faults. A container's system clock still includes their offsets. */
   readonly wall: () => number;
-  /** Absent if the run takes no rare paths. */
   readonly rare?: (RarePaths & { readonly random: () => Random }) | undefined;
 }
 
 /** The assertions of one node. Each name is logged once when it holds, and once when it fails. */
 export class NodeAssertions {
-  /** The first `always` that failed. */
   failure: { readonly name: string } | undefined;
   readonly #plan: AssertionsPlan;
   readonly #held = new Set<string>();

@@ -36,11 +36,9 @@ export interface ClientPortOptions extends Omit<RouterOptions, 'identity'> {
   readonly log: NodeLog;
   /** Called before the program handles a request. A slow node spends its time here. */
   beforeEvent(): void;
-  /** Called when the answer of this handler has left. */
   answered?(name: string): void;
 }
 
-/** Starts to listen. Rejects if the port is taken. */
 export async function openClientPort(options: ClientPortOptions): Promise<ClientPort> {
   const port = new ClientPort(options);
   await port.open();

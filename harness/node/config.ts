@@ -27,9 +27,7 @@ export interface NodeConfig {
   readonly dataDirectory: string;
   /** The seed of this node's random draws. The runtime gives each node a different one. */
   readonly seed: string;
-  /** The program receives this as `NodeContext.options`. */
   readonly options: JsonObject;
-  /** Absent if the program takes no rare paths. */
   readonly rarePaths?: RarePaths;
   /** Whether the node ends when its standard input closes, so that it never outlives a killed harness. */
   readonly exitWithParent?: boolean;
@@ -79,7 +77,6 @@ export function readNodeConfig(environment: Readonly<Record<string, string | und
   return config;
 }
 
-/** Parses `host:port`. Throws an Error that names the field. */
 export function parseAddress(value: Json | undefined, field: string): Address {
   const match = typeof value === 'string' ? /^(.+):(\d+)$/.exec(value) : null;
   const port = Number(match?.[2]);

@@ -61,7 +61,6 @@ export class DiskGate {
   }
 }
 
-/** An error with the code of a system call, which programs may inspect. */
 export type SystemError = Error & { readonly code: string };
 
 /** The error to inject, if any. A durable change is a write and a sync, but gets only one random draw. */

@@ -5,7 +5,6 @@ import type { DiskGate } from './disk-gate.ts';
 import { DurableFile } from './durable-file.ts';
 import type { ByteRange, NodeDisk } from './program.ts';
 
-/** Valid file names: no folders, no hidden files. */
 const NAME = /^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$/;
 
 export function requireFlatName(name: string): void {

@@ -18,7 +18,6 @@ export const SECTOR_BYTES = 512;
 /** Probability that the last sector of a torn write is empty: the file has grown, but its data was not written. */
 const EMPTY_SECTOR_PROBABILITY = 0.25;
 
-/** Appends that are written together. */
 interface Batch {
   readonly pieces: Uint8Array[];
   /** Set by the first sync. Later appends and syncs join until the write begins. */
@@ -36,7 +35,6 @@ export class DurableFile {
   #handle: FileHandle | undefined;
   /** Size of the durable content. Valid while a handle is open. */
   #size = 0;
-  /** The data that the current sync writes. */
   #committing: readonly Uint8Array[] = [];
   /** Settles when the system has finished the last write. */
   #writing: Promise<void> = Promise.resolve();
@@ -51,7 +49,6 @@ export class DurableFile {
     this.#temporaryPath = join(directory, `.${name}.new`);
   }
 
-  /** Whether this object has no state, and so can be discarded. */
   get isUnused(): boolean {
     const isClean = this.#batch.pieces.length === 0 && this.#failure === undefined;
     return isClean && this.#pendingCount === 0 && this.#handle === undefined;
@@ -215,7 +212,6 @@ export function maybeZeroLastSector(torn: Uint8Array, offset: number, random: Ra
   return torn.subarray(Math.max(0, lastSector - offset)).fill(0).length;
 }
 
-/** The bytes that the file has in this range, and the size of the whole file. */
 function readRange(path: string, { offset, length }: ByteRange): Promise<{ size: number; bytes: Buffer }> {
   return withFile(path, 'r', async (file) => {
     const { size } = await file.stat();

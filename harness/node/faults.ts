@@ -28,7 +28,6 @@ import { parseFaultState, type ArmedCrash, type FaultState } from './fault-state
 
 const ALLOCATION_BYTES = 8 * 1024 * 1024;
 const MIB = 1024 * 1024;
-/** Number of files to open at once when testing for free descriptors. */
 const DESCRIPTORS_TRIED = 64;
 /** The exit code that shells and container engines report after SIGKILL. */
 const EXIT_KILLED = 137;
@@ -49,7 +48,6 @@ export class NodeFaults {
   readonly #onFatalFault: ((family: string) => void) | undefined;
   #disk: OpenDisk | undefined;
   #state: FaultState = { revision: -1 };
-  /** Identifies the version of the file that was read last. */
   #fileVersion = '';
 
   /**
@@ -74,7 +72,6 @@ export class NodeFaults {
     if (this.#state.ambush?.on.includes('start') !== true) this.moments.lay(undefined);
   }
 
-  /** Called before the program handles an event. Blocks a slow node for `busyMs`. */
   beforeEvent(): void {
     const { busyMs = 0 } = this.#state;
     if (busyMs === 0) return;
@@ -128,7 +125,6 @@ export class NodeFaults {
     this.#points.arm(crash === undefined || this.#hasFired(crash) ? undefined : crash);
   }
 
-  /** Reads the file if it has changed. Throws an Error that names it if it is malformed. */
   #readFile(): void {
     if (this.#file === undefined) return;
     const stats = statSync(this.#file, { throwIfNoEntry: false });
@@ -170,7 +166,6 @@ export class NodeFaults {
   }
 }
 
-/** The file that keeps the id of the last crash across restarts. */
 function getFiredCrashFile(troubleFile: string): string {
   return `${troubleFile}.fired`;
 }

@@ -61,10 +61,8 @@ export async function runNode(program: NodeProgram): Promise<void> {
     );
     log = createStdoutLog(config.id, faults.clock);
     if (config.exitWithParent === true) exitWithStandardInput();
-    const slowStartTimer = setTimeout(
-      () => log.warn('unstarted', { message: describeSlowStart(program) }),
-      UNSTARTED_MS,
-    );
+    const warnOfSlowStart = (): void => log.warn('unstarted', { message: describeSlowStart(program) });
+    const slowStartTimer = setTimeout(warnOfSlowStart, UNSTARTED_MS);
     const assertions = installAssertions(config, (level, event, fields) => log[level](event, fields));
     await openNode(program, {
       config,
@@ -85,7 +83,6 @@ function findTakenPort(error: unknown): unknown {
     : undefined;
 }
 
-/** Makes the assertions of this thread write to the log. */
 function installAssertions({ seed, rarePaths }: NodeConfig, log: AssertionsPlan['log']): NodeAssertions {
   const random = createRandom(seed).fork('rare');
   const assertions = new NodeAssertions({

@@ -48,7 +48,6 @@ export class Moments {
     this.#options = options;
   }
 
-  /** Lays an ambush in place of the last one. Undefined calls it off. */
   lay(ambush: Ambush | undefined): void {
     this.#active = ambush && {
       ambush,
@@ -58,10 +57,9 @@ export class Moments {
       unsynced: new Set(),
       sentAt: -Infinity,
       status: undefined,
-      ...(ambush.on.includes('start') && {
-        chosen: { moment: 'began to recover', momentsLeft: ambush.later },
-      }),
     };
+    if (this.#active?.ambush.on.includes('start') === true)
+      this.#active.chosen = { moment: 'began to recover', momentsLeft: this.#active.ambush.later };
   }
 
   watch(context: NodeContext): NodeContext {

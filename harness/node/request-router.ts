@@ -76,7 +76,6 @@ function logFailure(log: NodeLog, fields: ErrorFields, error: unknown): void {
 /** A refusal with an HTTP status, made before the program sees the request. */
 export class Refused extends Refusal {
   readonly status: number;
-  /** The mistake in the program that caused the refusal, if any. */
   mistake: string | undefined;
 
   constructor(status: number, message: string, details: JsonObject = {}) {
@@ -98,7 +97,6 @@ class NoAnswer extends TypeError {
   }
 }
 
-/** Encodes a handler's answer. Throws a `NoAnswer` if it is not JSON. */
 export function encodeAnswer<T>(
   path: string,
   handler: RequestHandler,
@@ -128,10 +126,7 @@ export class RequestRouter implements NodeClients {
       ['_/status', () => this.#status()],
       ['_/health', () => this.#health()],
       ['_/ping', ({ to, nonce, times }) => this.#ping(to, parseNonces(nonce, times))],
-      [
-        '_/heard',
-        ({ nonce, times }) => tallyProbes(parseNonces(nonce, times).map((probe) => network.heard(probe))),
-      ],
+      ['_/heard', ({ nonce, times }) => this.#heard(parseNonces(nonce, times))],
       ['_/disk', ({ file, offset }) => this.#disk(file, offset)],
       ['_/connections', () => network.connections()],
       ['_/hang-up', ({ to }) => withPeer(to, (peer) => ({ closed: network.hangUp(peer) }))],
@@ -153,7 +148,6 @@ export class RequestRouter implements NodeClients {
     return this.#own.has(name);
   }
 
-  /** The handler with this name. Throws `Refused` if there is none. */
   find(name: string): RequestHandler {
     const own = this.#own.get(name);
     if (own !== undefined) return own;
@@ -181,7 +175,6 @@ export class RequestRouter implements NodeClients {
     return [...(this.#handlers?.keys() ?? [])];
   }
 
-  /** The role that the program reports, once it has started. */
   get role(): string | undefined {
     return this.#program?.status().role;
   }
@@ -215,6 +208,10 @@ export class RequestRouter implements NodeClients {
     });
   }
 
+  #heard(nonces: readonly string[]): Json {
+    return tallyProbes(nonces.map((nonce) => this.#options.network.heard(nonce)));
+  }
+
   #disk(file: Json | undefined, offset: Json | undefined): Promise<JsonObject> {
     if (file === undefined) return this.#probeDisk();
     if (typeof file !== 'string' || typeof offset !== 'number')
@@ -245,7 +242,6 @@ export class RequestRouter implements NodeClients {
   }
 }
 
-/** Refuses the request if `to` is not the name of a peer. */
 function withPeer(to: Json | undefined, act: (peer: NodeId) => Json): Json {
   if (typeof to !== 'string') throw new Refused(400, 'expected a text to');
   try {

@@ -32,7 +32,6 @@ export function number(min = -Infinity, max = Infinity): Parser<number> {
   );
 }
 
-/** A list of texts, which must be among `choices` if those are given. */
 export function textList<T extends string>(choices?: readonly T[]): Parser<T[]> {
   const isValid = (item: T): boolean => choices?.includes(item) ?? typeof item === 'string';
   return matching(

@@ -7,7 +7,6 @@ import type { NodeContext, NodeProgram, RunningNode } from './program.ts';
 const FORM = "a node program is a module with 'export const node: NodeProgram = { start(context) { … } }'";
 const REMEDY = "return { status: () => ({ role: 'leader' }) } from start() once the node is ready";
 
-/** The program that a module exports. Throws a UsageError if there is none. */
 export function programIn(exports: Readonly<Record<string, unknown>>, module: string): NodeProgram {
   const program = exports['node'];
   if (isProgram(program)) return program;

@@ -1,6 +1,5 @@
 /** A running checksum of a simulation's events and random numbers. Tests use it to show that a seed repeats a run. */
 
-/** Fast, and not cryptographic. */
 export class Checksum {
   /** A signed 32-bit value, which V8 can store without allocating. */
   #state = 0x9747b28c | 0;

@@ -20,7 +20,6 @@ export class WallClock {
     this.#skewedAtNs = this.#world.now;
   }
 
-  /** Milliseconds since the epoch, as the node reads them. */
   now(): number {
     return this.#world.wall() + aheadMs(this.#skew, (this.#world.now - this.#skewedAtNs) / NANOS_PER_MS);
   }

@@ -287,7 +287,6 @@ export class SimCluster implements SimulatedCluster {
     throw new HarnessError(`cannot replace the disk of ${node}: the node is ${state}, and must be down`);
   }
 
-  /** Throws a UsageError if the program did something that makes runs unrepeatable. */
   #assertRepeatable(): void {
     const { refusal } = this.world;
     if (refusal !== undefined) throw refusal;

@@ -25,7 +25,6 @@ export class SimConnection {
   #givesUpAtMs: number | undefined;
   /** When the receiver learns that the sender has closed earlier connections. */
   #lingeringUntilMs: number[] = [];
-  /** When the sender dials next. */
   #dialsAtMs = 0;
 
   /** Whether there is a connection, as far as the sender knows. */

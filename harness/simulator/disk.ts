@@ -28,7 +28,6 @@ import { drawMs, type Distribution, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
 import { filePattern } from '../cluster/file-calls.ts';
 
-/** Called with the error of an operation, if any, and the bytes of a read. */
 export type DiskAnswer = (error: Error | undefined, bytes?: Uint8Array) => void;
 
 type DiskAction = Extract<SimEntry, { readonly what: 'disk' }>['action'];
@@ -62,7 +61,6 @@ class SimFile {
   readonly #settings: SimSettings;
   readonly #random: MomentRandom;
   readonly #faults: DiskFaults;
-  /** The durable bytes; undefined when the file does not exist. */
   #durable: Uint8Array[] | undefined;
   /** Counts replacements of the whole file, so that a bit flip is not undone in newer content. */
   #generation = 0;
@@ -182,8 +180,8 @@ class SimFile {
     this.#nextCommit = undefined;
     this.#committing = [];
     this.#unsynced = [];
-    const written =
-      generation === this.#generation ? totalBytes(this.#durable?.slice(syncedChunks) ?? []) : 0;
+    const wasReplaced = generation !== this.#generation;
+    const written = wasReplaced ? 0 : totalBytes(this.#durable?.slice(syncedChunks) ?? []);
     return this.#describeLoss(appended, written - zeros, zeros);
   }
 
@@ -275,7 +273,6 @@ class SimFile {
     return this.#permanentError;
   }
 
-  /** The error that the disk's faults cause for this action, if any. */
   #findInjectedError(action: FileOperation): SystemError | undefined {
     const { limited, trouble } = this.#faults;
     const { full = false, failing = 0, failingOn } = trouble;
@@ -304,7 +301,6 @@ class SimFile {
     if (chunks.length > 0) (this.#durable ??= []).push(...chunks);
   }
 
-  /** A random prefix of the bytes that were being written: none, some, or all. */
   #pickTornPrefix(appended: readonly Uint8Array[]): Uint8Array[] {
     const written = concatChunks(appended);
     const length = this.#random.here().int(written.length + 1);
@@ -318,7 +314,8 @@ export class SimDisk {
   limited = false;
   readonly #files = new Map<string, SimFile>();
   readonly #plan: SimDiskPlan;
-  readonly #generationByFlippedBit = new Map<FlippedBit, number>();
+  /** The generation of its file in which each bit was flipped. */
+  readonly #flippedIn = new Map<FlippedBit, number>();
 
   constructor(plan: SimDiskPlan) {
     this.#plan = plan;
@@ -344,16 +341,14 @@ export class SimDisk {
 
   flip(places: readonly number[]): readonly FlippedBit[] {
     const done = this.#apply(flipBits(this.contents(), places));
-    for (const bit of done) this.#generationByFlippedBit.set(bit, this.file(bit.file).generation);
+    for (const bit of done) this.#flippedIn.set(bit, this.file(bit.file).generation);
     return done;
   }
 
   unflip(bits: readonly FlippedBit[]): void {
-    const stillFlipped = bits.filter(
-      (bit) => this.#generationByFlippedBit.get(bit) === this.file(bit.file).generation,
-    );
+    const stillFlipped = bits.filter((bit) => this.#flippedIn.get(bit) === this.file(bit.file).generation);
     this.#apply({ edits: unflipBits(this.contents(), stillFlipped), done: [] });
-    for (const bit of bits) this.#generationByFlippedBit.delete(bit);
+    for (const bit of bits) this.#flippedIn.delete(bit);
   }
 
   truncate(places: readonly number[]): readonly TruncatedFile[] {
@@ -384,7 +379,7 @@ export class SimDisk {
   }
 }
 
-/** Adds the details of a torn write. Reports expect each of them only if it is above 0. */
+/** `kept` and `zeros` are present only if they are above 0. */
 export function withTear(lost: LostBytes, kept: number, zeros: number): LostBytes {
   return { ...lost, ...(kept > 0 && { kept }), ...(zeros > 0 && { zeros }) };
 }

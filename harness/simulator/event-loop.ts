@@ -13,7 +13,6 @@ import { Pace } from './guard/pace.ts';
 import type { MomentRandom } from './moment-random.ts';
 import { EVENT, TURN, type World } from './world.ts';
 
-/** The source of an event: one of the program's timers, or input from outside. */
 export type Cause = 'timer' | 'io';
 
 interface QueuedEvent {
@@ -71,7 +70,6 @@ export class EventLoop {
     this.#continue();
   }
 
-  /** From now on, each event takes this many milliseconds. */
   slow(busyMs: number): void {
     this.#busyMs = busyMs;
     this.#requeueCurrent();
@@ -141,7 +139,6 @@ export class EventLoop {
     this.#inProgress = { queued, end: world.after(this.#busyMs, EVENT.thaw, done, subject, TURN) };
   }
 
-  /** Cancels the event in progress, and puts it back at the front of its queue. */
   #requeueCurrent(): void {
     if (this.#inProgress === undefined) return;
     const { queued, end } = this.#inProgress;

@@ -41,7 +41,6 @@ export class EventQueue {
     this.#siftUp(event, this.#heap.length);
   }
 
-  /** The time of the next event; Infinity when there is none. */
   get nextTime(): number {
     return this.#heap.length === 0 ? Infinity : this.#heap[0].time;
   }
@@ -53,7 +52,6 @@ export class EventQueue {
     return first;
   }
 
-  /** Removes an event from any place. Returns false when it is not in the heap. */
   remove(event: SimEvent): boolean {
     const { place } = event;
     if (place < 0) return false;

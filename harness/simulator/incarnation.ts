@@ -64,7 +64,6 @@ export interface IncarnationPlan extends SimNodePlan {
   send(to: NodeId, parcel: Parcel): void;
   die(crash: ArmedCrash): void;
   processorShare(): number;
-  /** The node's wall clock, in milliseconds since the epoch. */
   wall(): number;
   write(entry: JsonObject): void;
   /** Whether an event of this node is running. If the program acts at any other time, the action is refused. */
@@ -136,7 +135,6 @@ export class Incarnation {
       : describeSlowStart(this.#program);
   }
 
-  /** The program's status; undefined until it has started. */
   get status(): NodeStatus | undefined {
     return this.#running?.status();
   }

@@ -19,7 +19,6 @@ import { createOutput } from './builtins/program-output.ts';
 /** Makes the program of one incarnation. The result is a promise only if a module has a top-level await. */
 export type Instantiate = (host: Host, log: NodeLog) => NodeProgram | Promise<NodeProgram>;
 
-/** Rejects with a UsageError if the module cannot be loaded or exports no program. */
 export async function loadProgram(nodeModule: string): Promise<Instantiate> {
   const throwLoadError = (error: unknown): never => {
     const why = error instanceof UsageError ? error.message : whyNotLoaded(error);

@@ -15,7 +15,6 @@ import type { LateRule } from './options.ts';
 
 /** A type can save up its budget for this many messages, so that a whole round of votes can be late. */
 const BURST = 3;
-/** The maximum number of late messages of one type that wait for one receiver. */
 const WAITING_MAX = 8;
 
 export interface Lateness {
@@ -71,7 +70,6 @@ export class LateMessages {
   }
 }
 
-/** Collects the types of the messages of a run. */
 export class TypesSent implements SimObserver {
   readonly types = new Set<string>();
 

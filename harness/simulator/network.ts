@@ -36,7 +36,6 @@ export interface LinkRoute {
   shape(): LinkShape;
   /** Decides at random whether a fault that affects this share of the packets affects the next one. */
   happens(share: number | undefined): boolean;
-  /** The travel time of the next packet. */
   travelMs(bytes: number): number;
 }
 
@@ -58,7 +57,6 @@ interface Transit {
 /** The parcels on a link, as a linked list. A Set would hash every parcel, and rebuild its table all the time. */
 class TransitList {
   size = 0;
-  /** The total size of the parcels. */
   bytes = 0;
   oldest: Transit | undefined;
   #newest: Transit | undefined;
@@ -73,7 +71,6 @@ class TransitList {
     this.bytes += transit.bytes;
   }
 
-  /** Returns false if the parcel is not on the link. */
   delete(transit: Transit): boolean {
     if (!transit.isListed) return false;
     const { older, newer } = transit;
@@ -119,7 +116,7 @@ export class SimNetwork {
   readonly #links = new Map<NodeId, Map<NodeId, SimLink>>();
   readonly #receivers = new Map<NodeId, Receiver>();
   readonly #up = new Set<NodeId>();
-  readonly #withoutDescriptors = new Set<NodeId>();
+  readonly #outOfDescriptors = new Set<NodeId>();
   readonly #late: LateMessages | undefined;
   #nextTransitId = 0;
 
@@ -213,7 +210,6 @@ export class SimNetwork {
     for (const link of this.#findAll(links)) link.cut = false;
   }
 
-  /** Breaks connections. Parcels on their way are lost. */
   reset(links: readonly Link[]): void {
     for (const link of this.#findAll(links)) {
       link.resets++;
@@ -237,10 +233,9 @@ export class SimNetwork {
     for (const link of this.#findAll(links)) link.shape = shape;
   }
 
-  /** While `limited`, the node has no descriptor for another connection. */
   limit(node: NodeId, limited: boolean): void {
-    if (limited) this.#withoutDescriptors.add(node);
-    else this.#withoutDescriptors.delete(node);
+    if (limited) this.#outOfDescriptors.add(node);
+    else this.#outOfDescriptors.delete(node);
   }
 
   /** The node is up: it dials all peers, and all peers dial it. */
@@ -307,7 +302,6 @@ export class SimNetwork {
     return link.connection.isOpen(nowMs) || this.#mayDial(link) ? undefined : 'unconnected';
   }
 
-  /** Makes a connection if there is none and nothing prevents it. */
   #dial(link: SimLink): void {
     const { from, to, shape, cut, connection } = link;
     const areEndsReachable = this.#up.has(from) && this.#up.has(to) && !cut;
@@ -317,9 +311,7 @@ export class SimNetwork {
   }
 
   #mayDial({ from, to, shape }: SimLink): boolean {
-    return (
-      shape.unresolved !== true && !this.#withoutDescriptors.has(from) && !this.#withoutDescriptors.has(to)
-    );
+    return shape.unresolved !== true && !this.#outOfDescriptors.has(from) && !this.#outOfDescriptors.has(to);
   }
 
   #createTransit(link: SimLink, parcel: Parcel, damaged: boolean): Transit {
@@ -385,7 +377,6 @@ export class SimNetwork {
     if (taken !== true && link.transits.delete(transit)) this.#drop(link, transit, 'down');
   }
 
-  /** The receiver finds damage, and breaks the connection with everything on it. */
   #rejectDamaged(link: SimLink, transit: Transit): void {
     this.#drop(link, transit, 'damaged');
     this.#lose(link, 'damaged');

@@ -41,7 +41,6 @@ export class SimNode implements Receiver, EventOwner {
   readonly id: NodeId;
   readonly subject: Subject;
   readonly disk: SimDisk;
-  /** The host of the latest incarnation. */
   programHost: Host | undefined;
   readonly #assertions: NodeAssertions;
   readonly #plan: SimNodePlan;
@@ -73,27 +72,19 @@ export class SimNode implements Receiver, EventOwner {
 
   constructor(plan: SimNodePlan) {
     this.#plan = plan;
-    this.id = plan.id;
-    this.subject = subjectOf(plan.id);
-    this.#programSeeds = plan.world.random(`node/${plan.id}`);
-    this.#random = plan.world.place(`node/${plan.id}`);
-    this.#timerRandom = plan.world.place(`lateness/${plan.id}`);
-    this.disk = new SimDisk({ node: plan.id, world: plan.world, settings: plan.settings });
+    const { id, world, settings } = plan;
+    this.id = id;
+    this.subject = subjectOf(id);
+    this.#programSeeds = world.random(`node/${id}`);
+    this.#random = world.place(`node/${id}`);
+    this.#timerRandom = world.place(`lateness/${id}`);
+    this.disk = new SimDisk({ node: id, world, settings });
     this.#assertions = this.#createAssertions();
-    const { latencyMs } = plan.settings;
-    this.#requests = new ClientRequests({
-      world: plan.world,
-      node: this.subject,
-      random: this.#random,
-      latencyMs,
-    });
-    this.#clock = new WallClock(plan.world);
-    this.#loop = new EventLoop({
-      world: plan.world,
-      random: this.#random,
-      subject: this.subject,
-      run: (code) => this.#runEvent(code),
-    });
+    const { latencyMs } = settings;
+    this.#requests = new ClientRequests({ world, node: this.subject, random: this.#random, latencyMs });
+    this.#clock = new WallClock(world);
+    const run = (code: () => void): void => this.#runEvent(code);
+    this.#loop = new EventLoop({ world, random: this.#random, subject: this.subject, run });
   }
 
   get now(): number {
@@ -110,7 +101,6 @@ export class SimNode implements Receiver, EventOwner {
     return this.#incarnation === undefined ? IGNORED_ASSERTIONS : this.#assertions;
   }
 
-  /** The first `always` that failed in any incarnation. */
   get failure(): NodeAssertions['failure'] {
     return this.#assertions.failure;
   }
@@ -150,7 +140,6 @@ export class SimNode implements Receiver, EventOwner {
     return this.#entries;
   }
 
-  /** Starts a new incarnation on the old disk; resolves when the program has started. */
   start(instantiate: Instantiate): Promise<unknown> {
     const { world, settings } = this.#plan;
     if (this.#incarnation !== undefined)
@@ -161,9 +150,8 @@ export class SimNode implements Receiver, EventOwner {
     return world.wait(({ resolve, reject }: Settle<undefined>) => {
       const rejectStart = (reason: string): void => {
         world.cancel(timeout);
-        reject(
-          createStartError({ node: this.id, seen: reason, log: this.log, isFirst: this.#incarnations === 1 }),
-        );
+        const isFirst = this.#incarnations === 1;
+        reject(createStartError({ node: this.id, seen: reason, log: this.log, isFirst }));
       };
       const after = (ms: number, run: () => void): SimEvent => world.after(ms, EVENT.boot, run, this.subject);
       const timeout = after(START_MS_MAX, () => {
@@ -210,13 +198,11 @@ export class SimNode implements Receiver, EventOwner {
     this.#die('its power failed', 'power');
   }
 
-  /** Makes the node die at this fail point; undefined disarms. */
   armCrash(crash: CrashPoint | undefined): void {
     this.#armedCrash = crash === undefined ? undefined : { ...crash, id: ++this.#lastCrashId };
     this.#incarnation?.arm(this.#armedCrash);
   }
 
-  /** Uses up the node's memory; resolves when it is down. */
   exhaustMemory(): Promise<void> {
     const { world } = this.#plan;
     if (this.state !== 'running') {
@@ -254,7 +240,6 @@ export class SimNode implements Receiver, EventOwner {
     this.#plan.world.refuse(error);
   }
 
-  /** The program threw, and nothing caught it: the node ends and logs the error. */
   crash(error: unknown): void {
     const stack = error instanceof Error ? inspect(error) : '';
     this.#incarnation?.log.error('crashed', { message: messageOf(error), stack });

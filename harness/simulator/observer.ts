@@ -7,7 +7,6 @@ import { equal, type Json } from '../base/json.ts';
 import type { SavedStatement } from '../history/external/statement.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 
-/** Why a message does not arrive. */
 export type LossReason =
   | 'cut'
   | 'lost'
@@ -30,7 +29,6 @@ export type SimEntry = { readonly time: number } &
     | (MessageEntry & { readonly what: 'send'; readonly message: Json; readonly replyTo?: number })
     | (MessageEntry & { readonly what: 'deliver' })
     | (MessageEntry & { readonly what: 'drop'; readonly why: LossReason })
-    /** A timer of the program fired. */
     | { readonly what: 'timer'; readonly node: NodeId }
     /** A disk operation ended, with `bytes` if it has a size and `error` if it failed. `damage` is a fault. */
     | {

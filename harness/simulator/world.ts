@@ -87,7 +87,6 @@ export interface SimJournal {
 export interface SimFuture {
   /** The number of events that stay as in the original run. */
   readonly kept: number;
-  /** The extra delay of a later event, in nanoseconds. */
   delay(event: SimEvent): number;
   /** If true, faults no longer break an application's statements or interrupt its calls of `step()`. */
   readonly isSparing?: boolean;
@@ -160,7 +159,6 @@ export class World {
     };
   }
 
-  /** Nanoseconds since the world began. */
   get now(): number {
     return this.#now;
   }
@@ -198,7 +196,6 @@ export class World {
     this.#refusal ??= error;
   }
 
-  /** True time, in milliseconds since the epoch. The nodes' clocks may differ. */
   wall(): number {
     return EPOCH_MS + this.#now / NANOS_PER_MS;
   }
@@ -236,7 +233,6 @@ export class World {
     this.inspectSoon();
   }
 
-  /** Makes the inspector run as soon as the current event has ended. */
   inspectSoon(): void {
     this.#inspectAtNs = this.#now;
   }

@@ -17,7 +17,6 @@ interface Segment {
 
 export class Acknowledgements {
   readonly #splitter = new FrameSplitter();
-  /** Forwarded segments that are not known to be acknowledged yet, oldest first. */
   readonly #unacknowledged: Segment[] = [];
   readonly #acknowledged: Segment = { received: 0, sent: 0 };
   #hasAlteredStream = false;
@@ -38,7 +37,6 @@ export class Acknowledgements {
     }
   }
 
-  /** Converts bytes from the receiver into the bytes to pass on to the sender. */
   pass(chunk: Buffer): Buffer {
     const frames = this.#splitter.pass(chunk);
     if (this.#splitter.isOpaque) return frames;
@@ -47,7 +45,6 @@ export class Acknowledgements {
     return this.owed() ?? Buffer.alloc(0);
   }
 
-  /** An acknowledgement that is still due to the sender; undefined when there is none. */
   owed(): Buffer | undefined {
     if (this.#splitter.isOpaque || !this.#hasAlteredStream) return undefined;
     this.#readLatest();

@@ -13,7 +13,6 @@ import { timerMs } from '../../base/time.ts';
 export interface PumpLink {
   /** While a link is cut, nothing moves and neither side is told. */
   isCut(): boolean;
-  /** Limits the bytes per second; undefined: no limit. */
   bucket?(): TokenBucket | undefined;
   /** Splits bytes into parcels. `rest` flushes the buffered bytes when the input ends. */
   shape(bytes: Buffer): readonly Parcel[];
@@ -60,7 +59,6 @@ export class BytePump {
     sink.on('close', () => this.proceed());
   }
 
-  /** Queues bytes that the proxy itself has generated. */
   add(bytes: Buffer): void {
     this.#enqueueAll([{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }]);
   }
@@ -72,7 +70,6 @@ export class BytePump {
     this.#enqueueAll(this.#link.rest());
   }
 
-  /** Checks the link's state again, and forwards everything that is allowed. */
   proceed(): void {
     clearTimeout(this.#timer);
     if (this.#link.isCut()) {

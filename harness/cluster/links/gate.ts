@@ -22,7 +22,6 @@ export class Gate {
     this.#bucket = shape.rate === undefined ? undefined : new TokenBucket(shape.rate, performance.now());
   }
 
-  /** Undefined if the rate has no limit. */
   get bucket(): TokenBucket | undefined {
     return this.#bucket;
   }

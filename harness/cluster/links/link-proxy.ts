@@ -36,7 +36,6 @@ export class LinkProxy {
     this.#gate = new Gate(random);
   }
 
-  /** Starts to listen, on a free port unless one is given; returns the port. */
   listen(port = 0): Promise<number> {
     return this.#proxy.listen((inbound) => new LinkConnection(inbound, this.#gate, this.#receiver()), port);
   }
@@ -76,7 +75,6 @@ export class LinkProxy {
 class LinkConnection extends ProxyConnection {
   readonly #gate: Gate;
   #pumps: readonly BytePump[] = [];
-  /** Whether the receiver has accepted the connection. */
   #isEstablished = false;
   /**
    * Set if the connection was dialled during a cut, or one side broke during a cut. It is reset when the link heals.
@@ -94,7 +92,6 @@ class LinkConnection extends ProxyConnection {
     else this.#open(receiver);
   }
 
-  /** Acts on a change of the gate. */
   proceed(): void {
     if (this.#gate.shape.closeMs === undefined) this.#delayedClose?.deliver();
     if (this.#isBroken && !this.#gate.isCut) this.reset();

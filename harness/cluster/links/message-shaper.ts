@@ -10,7 +10,6 @@ import { damaged, FRAME, framesIn, FrameSplitter, kindOf } from '../../node/netw
 import type { LinkShape } from '../cluster.ts';
 import type { Gate } from './gate.ts';
 
-/** Bytes in transit. */
 export interface Parcel {
   /** Empty when the bytes are lost. */
   readonly bytes: Buffer;
@@ -39,7 +38,6 @@ export class MessageShaper {
     return framesIn(frames).flatMap((frame) => this.#shapeFrame(frame, shape));
   }
 
-  /** The incomplete frame at the end of the connection. */
   rest(): Parcel[] {
     return this.#delayOnly(this.#splitter.takeRest());
   }
@@ -71,7 +69,6 @@ export class MessageShaper {
   }
 }
 
-/** Whether the shape needs the stream to be split into messages. */
 function shapesMessages({ loss, duplicate, reorder, corrupt, jitterMs }: LinkShape): boolean {
   return [loss, duplicate, reorder, corrupt, jitterMs].some((disturbance) => disturbance !== undefined);
 }

@@ -61,7 +61,6 @@ export class Relay extends ProxyConnection {
     }
   }
 
-  /** Acts on a change of the route or its gates. */
   proceed(): void {
     if (this.#wasDialledDuringCut && !isAnyCut(this.gates)) this.reset();
     for (const pump of this.#pumps) pump.proceed();

@@ -20,7 +20,6 @@ export class ProxyConnection {
     this.inbound = this.#track(inbound);
   }
 
-  /** Undefined before `connect`. */
   get outbound(): Socket | undefined {
     return this.#outbound;
   }
@@ -31,7 +30,6 @@ export class ProxyConnection {
     return this.#outbound;
   }
 
-  /** Sends RST to both ends. */
   reset(): void {
     resetSocket(this.inbound);
     if (this.#outbound !== undefined) resetSocket(this.#outbound);
@@ -45,19 +43,16 @@ export class ProxyConnection {
   }
 }
 
-/** Listeners on loopback, and the open connections of all of them. */
 export class TcpProxy<Connection extends ProxyConnection> {
   readonly connections = new Set<Connection>();
   readonly #options: ServerOpts;
   readonly #servers: Server[] = [];
   #isClosed = false;
 
-  /** By default, an accepted socket is paused and may be half open. */
   constructor(options: ServerOpts = {}) {
     this.#options = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true, ...options };
   }
 
-  /** Adds a listener, on a free port unless one is given. Returns the port. */
   async listen(accept: (inbound: Socket) => Connection, port = 0, host = LOOPBACK): Promise<number> {
     const server = createServer(this.#options, (inbound) => this.track(accept(inbound)));
     const boundPort = await listenOnLoopback(server, port, host);
@@ -67,13 +62,11 @@ export class TcpProxy<Connection extends ProxyConnection> {
     return boundPort;
   }
 
-  /** Keeps the connection in `connections` while it is open. */
   track(connection: Connection): void {
     this.connections.add(connection);
     void connection.closed.then(() => this.connections.delete(connection));
   }
 
-  /** Adds a listener for each named upstream. Returns their addresses by the same names. */
   async listenAll<Upstream>(
     upstreams: Readonly<Record<string, Upstream>>,
     accept: (inbound: Socket, upstream: Upstream) => Connection,
@@ -84,7 +77,6 @@ export class TcpProxy<Connection extends ProxyConnection> {
     return addresses;
   }
 
-  /** Resets the open connections, and keeps listening. */
   reset(): void {
     for (const connection of this.connections) connection.reset();
   }
@@ -102,7 +94,6 @@ export class TcpProxy<Connection extends ProxyConnection> {
   }
 }
 
-/** Ends a connection by RST where that is possible. */
 export function resetSocket(socket: Socket): void {
   if (socket.writableEnded) {
     // libuv cannot reset during an orderly end. Node.js would leak the descriptor, never emit 'close', and spin for

@@ -13,7 +13,6 @@ import { formatDuration, timerMs } from '../../base/time.ts';
 import { usedCpuMs } from '../clock.ts';
 import type { FunctionData, FunctionOutcome, NodeFunction } from '../program.ts';
 
-/** V8's timeout for the first attempt, as a multiple of the deadline. */
 const FIRST_TIMEOUT_FACTOR = 1.5;
 
 export interface FunctionCall {

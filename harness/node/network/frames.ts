@@ -19,7 +19,6 @@ import { LIMITS } from '../../base/limits.ts';
 export const FRAME = {
   /** The first frame of a connection, `{ from, to }`: the sender, and the node that it wants to reach. */
   hello: 1,
-  /** A message of the program. */
   message: 2,
   /** A probe of the harness, `{ nonce }`. The receiver remembers it, and the program never sees it. */
   probe: 3,
@@ -45,12 +44,10 @@ const OFFSET = { checksum: 4, kind: 8, body: 9 } as const;
 /** Minimum length of a frame: checksum, kind, and one character of JSON. */
 const FRAME_BYTES_MIN = OFFSET.body - OFFSET.checksum + 1;
 
-/** The checksum of a frame is wrong: its content changed on the way. */
 export class DamagedFrame extends Error {
   override readonly name = 'DamagedFrame';
 }
 
-/** Encodes a frame. Throws a RangeError if it is longer than `FRAME_BYTES_MAX`. */
 export function encodeFrame(kind: number, body: Json, bytes?: Uint8Array): Buffer {
   // A value without a JSON form, such as undefined, arrives as null.
   const text = (JSON.stringify(body) as string | undefined) ?? 'null';
@@ -66,12 +63,10 @@ export function encodeFrame(kind: number, body: Json, bytes?: Uint8Array): Buffe
   return frame;
 }
 
-/** The size of a whole frame with this much JSON text and this binary part. */
 export function frameSize(textBytes: number, bytes?: Uint8Array): number {
   return OFFSET.body + textBytes + (bytes === undefined ? 0 : 1 + bytes.length);
 }
 
-/** Throws a RangeError if no frame can have this size. */
 export function requireFitting(size: number): void {
   const length = size - OFFSET.checksum;
   if (length > FRAME_BYTES_MAX)
@@ -110,7 +105,6 @@ export class FrameSplitter {
   isOpaque = false;
   #chunks: Buffer[] = [];
   #buffered = 0;
-  /** Number of bytes that complete the next frame, or its length field. */
   #neededBytes: number = OFFSET.checksum;
 
   /** Returns the frames that this piece completes, in one buffer (see `framesIn`). Throws for an invalid length. */

@@ -34,7 +34,6 @@ export function numberNonces(nonce: string, times: number): string[] {
   return Array.from({ length: times }, (_, number) => `${nonce}#${number}`);
 }
 
-/** The response to `_/heard`. */
 export function tallyProbes(found: readonly (HeardProbe | undefined)[]): JsonObject {
   const heard = found.filter((probe) => probe !== undefined);
   if (heard.length === 0) return { heard: false };

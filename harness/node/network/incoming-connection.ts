@@ -22,7 +22,6 @@ import type { NodeId } from '../program.ts';
 const ACK_DELAY_MS = 20;
 
 export interface IncomingEvents {
-  /** Whether this node is `to`, and `from` is one of its peers. */
   expects(from: Json | undefined, to: Json | undefined): from is NodeId;
   /** The peer has said hello. */
   opened(from: NodeId): void;
@@ -45,7 +44,6 @@ export function readConnection(socket: Socket, events: IncomingEvents): void {
     socket.write(encodeFrame(FRAME.ack, { bytes: bytesRead }));
   };
 
-  /** Handles a frame. Returns an error if the frame is not allowed here. */
   const handleFrame = ({ kind, body, bytes }: Frame): Error | undefined => {
     const fields = isJsonObject(body) ? body : {};
     if (from === undefined) {

@@ -21,7 +21,6 @@ import type { MessageHandler, NodeId, NodeLog, NodeNetwork } from '../program.ts
 
 export type NetworkConfig = Pick<NodeConfig, 'id' | 'peers' | 'host' | 'peerPort' | 'hostsFile'>;
 
-/** Listens for peers and dials each of them. Rejects if the port is taken. */
 export async function startNetwork(config: NetworkConfig, log: NodeLog): Promise<PeerNetwork> {
   const network = new PeerNetwork(config, log);
   await network.open();
@@ -34,7 +33,6 @@ interface IncomingCounts {
   damaged: number;
 }
 
-/** The network of a real node: the program's part, and what the harness's probes need. */
 export class PeerNetwork implements NodeNetwork {
   readonly #config: NetworkConfig;
   readonly #log: NodeLog;

@@ -29,7 +29,6 @@ export interface ConnectionEvents {
   ended(end: ConnectionEnd): void;
 }
 
-/** A connection that sends in one direction. Only acknowledgements come back. */
 export class PeerConnection {
   readonly #socket: Socket;
   readonly #events: ConnectionEvents;
@@ -69,7 +68,6 @@ export class PeerConnection {
     return this.#established;
   }
 
-  /** Whether the connection is established, and this node has not closed it. */
   get open(): boolean {
     return this.#established && this.#socket.writable;
   }

@@ -14,7 +14,6 @@ export const QUEUE_MAX = { messages: 4096, bytes: 16 * 1024 * 1024 } as const;
 /** Bounds of the pause between two connections. It doubles until a connection opens. */
 const BACKOFF_MS = { min: 50, max: 200 } as const;
 
-/** Maximum number of bytes to write at once. */
 const BATCH_BYTES = 256 * 1024;
 
 export interface PeerLinkOptions {
@@ -62,7 +61,6 @@ export class PeerLink {
     return { ...structuredClone(this.#counts), open: this.#connection?.open === true };
   }
 
-  /** Closes the connection gracefully. Returns false if none is open. */
   hangUp(): boolean {
     if (this.#connection?.open !== true) return false;
     this.#connection.close();

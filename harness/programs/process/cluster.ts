@@ -19,7 +19,6 @@ import { ProcessNode } from './node.ts';
 
 export const HAS_PRLIMIT = HAS_PROC && findOnPath('prlimit') !== undefined;
 
-/** Name of the bundled program in the run's directory. */
 const SCRIPT = 'node.mjs';
 
 /** Resident memory in MiB at which a node is killed: several times the need of an idle node. */
@@ -30,7 +29,6 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
   readonly #marks: RunMarks;
   readonly links: ProcessLinks;
   readonly descriptors?: Parts['descriptors'];
-  /** Bundle of each version of the program, by its name. */
   readonly #scripts: ReadonlyMap<string, string>;
   #starting: Promise<void> | undefined;
   #keepData = false;

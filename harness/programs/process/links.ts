@@ -18,16 +18,13 @@ export interface ProcessLinksOptions {
   /** All nodes, including spares. */
   readonly nodes: readonly NodeId[];
   readonly seed: string;
-  /** Port on which a node's peers arrive now. */
   readonly peerPort: (node: NodeId) => number;
-  /** The file in which this node looks up its peers' addresses. */
   readonly hostsFile: (node: NodeId) => string;
 }
 
 export class ProcessLinks {
   readonly #options: ProcessLinksOptions;
   readonly #proxies = new Map<string, LinkProxy>();
-  /** Names of links whose sender cannot resolve the receiver. */
   readonly #unresolved = new Set<string>();
 
   constructor(options: ProcessLinksOptions) {

@@ -28,7 +28,6 @@ const PORT_MS_MAX = 3000;
 const HEALTH_TIMEOUT_MS = 500;
 const POLL_MS = 20;
 const PRLIMIT_TIMEOUT_MS = 15_000;
-/** Number of times that other ports are tried at the first start. */
 const PORT_ATTEMPTS_MAX = 5;
 
 export interface ProcessNodeOptions {
@@ -133,7 +132,6 @@ export class ProcessNode extends LocalNode {
       throw new HarnessError(`Could not change the open-file limit of process ${pid}: ${output.trim()}`);
   }
 
-  /** Writes the node's fault state (harness/node/fault-state.ts). */
   writeFaultFile(text: string): void {
     writeWholeFile(this.#directory, 'trouble.json', text);
   }
@@ -171,7 +169,6 @@ export class ProcessNode extends LocalNode {
     if (this.#stopped) this.releasePorts();
   }
 
-  /** Starts a new incarnation and waits until the node answers. */
   async #launch(): Promise<'up' | 'port taken'> {
     if (this.#stopped) throw new HarnessError(`${this.id} cannot start: its cluster was stopped`);
     const node = withFile(this.#logFile, 'a', (log) => this.#spawn(log));

@@ -33,7 +33,6 @@ export class Addresses {
     return address;
   }
 
-  /** The node with this id or address. */
   findNode(name: string): NodeId | undefined {
     return this.#byName.get(name.toLowerCase());
   }
@@ -45,7 +44,6 @@ export class Addresses {
   }
 }
 
-/** The ports of one protocol. */
 export class Ports<Listener> {
   readonly #addresses: Addresses;
   /** By port and node. A closed listener leaves `undefined`, so that loopback still leads to its node. */
@@ -105,7 +103,6 @@ export class Ports<Listener> {
     return node === undefined ? undefined : { node, address: LOOPBACK, port };
   }
 
-  /** The sender's endpoint, as the receiver sees it. */
   describeSender(node: NodeId, port: number, to: Endpoint): Endpoint {
     return { node, address: to.address === LOOPBACK ? LOOPBACK : this.#addresses.get(node), port };
   }

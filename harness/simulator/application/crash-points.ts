@@ -14,7 +14,6 @@ import type { Simulation } from './simulation.ts';
 interface CrashTarget {
   readonly id: string;
   hasUnsyncedData(): boolean;
-  /** Whether the program has finished its start. */
   isUp(): boolean;
   die(moment: string, byPowerFailure: boolean): void;
 }
@@ -47,13 +46,11 @@ export class CrashPoints {
     });
   }
 
-  /** Call at each start of the program. */
   begin(): void {
     this.passes = {};
     this.ambushes.begin();
   }
 
-  /** Call for each file that SQLite has opened. */
   excludeFile(file: string): void {
     for (const verb of ['wrote', 'synced', 'truncated', 'removed'])
       this.#isSqliteOnly.getOrInsert(namePoint(verb, filePattern(file)), true);

@@ -16,7 +16,6 @@ export class DiskContents {
     this.#flush = flush;
   }
 
-  /** The regular files, by their path in the directory. */
   get files(): Map<string, Inode> {
     return new Map(listFiles(this.#root, ''));
   }

@@ -80,7 +80,6 @@ export class SimHost implements Host {
     };
   }
 
-  /** Runs the code on this host, as part of the current event. */
   perform(cause: Cause, context: AsyncResource, run: () => void): void {
     const { perform } = this.#options;
     const enter = (code: () => void): void => context.runInAsyncScope(() => runOnHost(this, code));

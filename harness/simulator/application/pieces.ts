@@ -8,7 +8,6 @@ import type { SimSettings } from '../options.ts';
 
 /** The usual size of a length prefix or a header. */
 const HEAD_BYTES = 8;
-/** The chance that the rest of a split write is split again. */
 const SPLIT_AGAIN_CHANCE = 0.3;
 /** The longest wait for further writes, which is that of a delayed ACK on Linux. */
 const HELD_MS_MAX = 40;

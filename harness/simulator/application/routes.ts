@@ -9,8 +9,9 @@ import { HARNESS } from './addresses.ts';
 /** The travel time between two sockets of one node. */
 export const LOCAL_MS = 0.005;
 
+const NO_FAULTS = { isCut: () => false, shape: () => ({}), happens: () => false };
+
 export interface Route extends LinkRoute {
-  /** The kind of the events that deliver. */
   readonly kind: number;
 }
 
@@ -32,12 +33,7 @@ export class Routes {
     const { from, to } = link;
     const name = linkName(link);
     return this.#routes.getOrInsertComputed(name, (): Route => {
-      const faultless = {
-        subject: subjectOf(name),
-        isCut: () => false,
-        shape: () => ({}),
-        happens: () => false,
-      };
+      const faultless = { subject: subjectOf(name), ...NO_FAULTS };
       if (from === to) return { ...faultless, kind: EVENT.wait, travelMs: () => LOCAL_MS };
       if (from !== HARNESS && to !== HARNESS) return { kind: EVENT.message, ...this.#network.route(link) };
       const random = this.world.place(`link/${name}`);

@@ -7,7 +7,7 @@ import type { LossReason } from '../observer.ts';
 
 /** Describes a packet in the event that delivers it. */
 export interface PacketLabel {
-  /** What it carries, in a word. */
+  /** The type of the message, such as `POST /orders`. */
   readonly kind?: string | undefined;
   /** Present if its next stop is an instance or a database, unless it is a probe. */
   readonly connection?: string | undefined;

@@ -30,7 +30,6 @@ const TIMEOUT_MS = { dialling: 127_000, closed: 102_000, open: 925_000 };
 export interface Direction extends Route {
   /** The ends that send this way, and are open or have segments left. */
   readonly senders: Set<TcpEnd>;
-  /** Undefined unless the settings split or join writes. */
   readonly pieces: Pieces | undefined;
 }
 
@@ -69,7 +68,6 @@ export class TcpEnd implements SocketEnd {
   renewPeer: (() => void) | undefined;
   isUnreachable = false;
   hasTimedOut = false;
-  /** Whether a node's program reads this end, and not the harness or a database server. */
   isReadByProgram = false;
   readonly local: Endpoint;
   readonly #world: World;
@@ -382,6 +380,7 @@ export class TcpEnd implements SocketEnd {
     if (typeof segment !== 'string') this.#bytesInTransit -= segment.length;
     if (this.#awaited === undefined) {
       this.#cancelTimeout();
+      // The segment has arrived, but a fault of the reverse direction stops its ACK.
       if (segment !== 'reset' && peer.#isBlocked) this.#expect('ack');
     }
     if (segment === 'reset' || peer.#awaited === 'handshake') peer.#stopAwaiting();

@@ -38,7 +38,6 @@ export class SimTcp {
     return this.#addresses.get(node);
   }
 
-  /** The address of the node with this name. */
   lookUp(name: string): string | undefined {
     const node = this.#addresses.findNode(name);
     return node === undefined ? undefined : this.address(node);
@@ -119,12 +118,10 @@ export class SimTcp {
     for (const end of this.#listEnds()) end.repeat();
   }
 
-  /** Call when links were cut or shaped. */
   watch(): void {
     for (const end of this.#listEnds()) end.watch();
   }
 
-  /** Call when these links have healed. */
   retransmit(links: readonly Link[]): void {
     for (const link of links) for (const end of this.#findDirection(link).senders) end.retransmit();
     for (const end of this.#listEnds()) end.repeat();
@@ -143,7 +140,6 @@ export class SimTcp {
     for (const link of links) for (const end of this.#listDialled(link)) end.peer.abort('vanish');
   }
 
-  /** Closes the connections that the link's sender has dialled. */
   hangUp(link: Link): void {
     for (const end of this.#listDialled(link)) end.abort('close');
   }

@@ -24,7 +24,6 @@ import { replaceTimers } from './timers.ts';
 
 let holders = 0;
 let commonReplacements: readonly Replacement[] | undefined;
-/** The permanent replacements, by the function that has made them. */
 const permanent = new Map<() => void, readonly Replacement[]>();
 
 function replaceCommon(): void {
@@ -55,7 +54,6 @@ export function holdBuiltins(): void {
   });
 }
 
-/** Reverses one `holdBuiltins`; the last one restores everything. */
 export function releaseBuiltins(): void {
   if (--holders > 0) return;
   for (const { holder, name, original } of commonReplacements?.toReversed() ?? []) {

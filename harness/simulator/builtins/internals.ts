@@ -28,7 +28,6 @@ export function loadBuiltin(name: string): object {
   return withoutWarnings(() => process.getBuiltinModule(`node:${name}`)) ?? {};
 }
 
-/** Reads a field that Node.js keeps under a symbol of its own. */
 export function readSymbol(holder: object, description: string): unknown {
   const symbol = Object.getOwnPropertySymbols(holder).find((key) => key.description === description);
   return symbol && Reflect.get(holder, symbol);

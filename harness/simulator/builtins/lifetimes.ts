@@ -19,7 +19,6 @@ function confine(host: Host, given: unknown): unknown {
   return getWrappers(host).getOrInsert(listener, wrapper);
 }
 
-/** Releases each result of the function when its host ends. */
 function releaseResults(holder: object, name: string, release: (result: never) => void): void {
   replace(holder, name, (host, args, self, real) => {
     const result = real.apply(self, args);

@@ -19,7 +19,6 @@ function returnConstants(holder: object, results: Record<string, unknown>): void
   for (const [name, result] of Object.entries(results)) replace(holder, name, () => structuredClone(result));
 }
 
-/** The same shape, with 0 for each number. */
 function zeroed(figures: unknown): object {
   return JSON.parse(JSON.stringify(figures), (_, value: unknown) =>
     typeof value === 'number' ? 0 : value,

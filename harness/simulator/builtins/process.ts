@@ -37,7 +37,7 @@ const NOT_INHERITED = /^(_?send|_?disconnect|connected|_?channel|mainModule)$/;
 
 const processes = new WeakMap<Host, NodeJS.Process>();
 
-/** Call its methods in events of the host. */
+/** The methods of this class must be called in an event of its host. */
 export class SimProcess {
   readonly process: NodeJS.Process;
   readonly console: Console;
@@ -76,7 +76,6 @@ export class SimProcess {
     });
   }
 
-  /** The program threw, or a promise was rejected, and nothing caught it. */
   uncaught(error: unknown): void {
     const promise = currentRejection();
     this.#runOnHost(() => {

@@ -201,7 +201,6 @@ function reportRealWork(host: Host, type: string): void {
     .slice(0, callerIndex < 0 ? undefined : callerIndex)
     .findLast(({ file }) => !file.endsWith('/task_queues'));
   const why = `that starts real work (${type}), which is not simulated`;
-  host.refuse(
-    createRefusal(host, `${nodeFunction?.function ?? ''}() of ${nodeFunction?.file ?? 'Node.js'}`, why),
-  );
+  const call = `${nodeFunction?.function ?? ''}() of ${nodeFunction?.file ?? 'Node.js'}`;
+  host.refuse(createRefusal(host, call, why));
 }

@@ -105,7 +105,6 @@ export function replaceValue(
   });
 }
 
-/** Whether the host runs a program that is written against `NodeContext`. */
 export function isNodeProgram(host: Host): boolean {
   return host.isNodeProgram === true;
 }

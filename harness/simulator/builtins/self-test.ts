@@ -54,7 +54,6 @@ class TrialHost implements Host {
     this.refusals.push(error);
   }
 
-  /** Runs events until the check has ended. */
   async run(check: Check): Promise<void> {
     const result = runOnHost(this, () => Promise.resolve(this).then(check)).then(() => true);
     // One turn of the real event loop lets all continuations of the last event run.
@@ -110,7 +109,6 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
 };
 
-/** Describes the first check that fails, by its name. */
 export async function findFailingCheck(checks: Readonly<Record<string, Check>>): Promise<string | undefined> {
   const ignore = (): void => undefined;
   const plan = { argv: [], execArgv: [], env: {}, cwd: TRIAL_DIRECTORY, pid: 2, write: ignore, exit: ignore };

@@ -2,7 +2,7 @@
 import { perHost } from '../guard/host.ts';
 import { refuse, replaceValue } from './replace.ts';
 
-/** Its items are also its properties, unless a method has that name. */
+/** As in a real `Storage`, each item is also a property, unless a method has its name. */
 function createStorage(): object {
   const items = Object.create(null) as Partial<Record<PropertyKey, string>>;
   const methods = {

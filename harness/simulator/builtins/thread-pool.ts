@@ -15,7 +15,6 @@ const ZLIB_KINDS = [
   'ZstdDecompress',
 ] as const;
 
-/** The native side of a compression stream. */
 interface ZlibHandle {
   onerror: AnyFunction;
   writeSync: AnyFunction;

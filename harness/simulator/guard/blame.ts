@@ -16,9 +16,7 @@ export interface EventOwner {
   /** Virtual time in nanoseconds. */
   readonly now: number;
   readonly assertions?: NodeAssertions;
-  /** Present only for a node program. */
   readonly programHost?: Host | undefined;
-  /** The node's code threw, and nothing caught it. */
   crash(error: unknown): void;
   /** The node's code did something that makes its runs unrepeatable. The simulation ends with this error. */
   refuse(error: UsageError): void;
@@ -51,7 +49,7 @@ function switchTo(owner: EventOwner | undefined): void {
   ownerListener?.(owner);
 }
 
-/** During a call of `Culprit.crash` for an unhandled rejection: its promise. */
+/** During a call of `EventOwner.crash` for an unhandled rejection: its promise. */
 export function currentRejection(): unknown {
   return rejection;
 }
@@ -96,7 +94,6 @@ export function beginEvent(): void {
   pulse[0] = beat = (beat + 2) & ~1;
 }
 
-/** The owner of the running code; undefined for the harness. */
 export function currentOwner(): EventOwner | undefined {
   return runningOwner;
 }
@@ -146,14 +143,14 @@ function passOn(name: string, error: unknown, details: readonly unknown[]): void
   }
 }
 
-const handlers = Object.fromEntries(
-  ERROR_EVENTS.map((name) => [
-    name,
-    (error: unknown, ...details: unknown[]): void => {
-      rejection = name === 'unhandledRejection' ? details[0] : undefined;
-      if (runningOwner === undefined) passOn(name, error, details);
-      else runningOwner.crash(error);
-      rejection = undefined;
-    },
-  ]),
-) as Record<(typeof ERROR_EVENTS)[number], Listener>;
+function handleError(name: string, error: unknown, details: readonly unknown[]): void {
+  rejection = name === 'unhandledRejection' ? details[0] : undefined;
+  if (runningOwner === undefined) passOn(name, error, details);
+  else runningOwner.crash(error);
+  rejection = undefined;
+}
+
+const handlers: Record<(typeof ERROR_EVENTS)[number], Listener> = {
+  unhandledRejection: (error, ...details) => handleError('unhandledRejection', error, details),
+  uncaughtException: (error, ...details) => handleError('uncaughtException', error, details),
+};

@@ -20,7 +20,6 @@ export interface Host {
   readonly momentRandom?: { here(): Random } | undefined;
   /** Milliseconds since the epoch, on a clock that faults can skew. */
   wall(): number;
-  /** Milliseconds since the host started. */
   monotonic(): number;
   /**
    * Runs the code in an event of its own, in the caller's asynchronous context: later if the host is paused, and never
@@ -47,7 +46,6 @@ export function currentHost(): Host | undefined {
   return eventHost ?? hosts.getStore();
 }
 
-/** Makes this the host of all code until the next call. */
 export function setEventHost(host: Host | undefined): void {
   eventHost = host;
 }

@@ -10,13 +10,7 @@ const LIMITS = [
 ] as const;
 
 export class Pace {
-  readonly #windows = LIMITS.map(({ spanNs, maxActions, name }) => ({
-    spanNs,
-    maxActions,
-    name,
-    startNs: 0,
-    count: 0,
-  }));
+  readonly #windows = LIMITS.map((limit) => ({ ...limit, startNs: 0, count: 0 }));
 
   /** Counts one more action; returns the exceeded limit in words, if any. */
   exceeds(now: number): string | undefined {

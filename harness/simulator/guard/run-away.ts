@@ -14,7 +14,7 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { beginEvent, currentOwner, pulse } from './blame.ts';
 import { runOnHost } from './host.ts';
-import { isOfHarness, isOfNode, isOfPackage, sourceOf, placeName } from '../../base/stack.ts';
+import { isOfHarness, isOfNode, isOfPackage, placeName, sourceOf } from '../../base/stack.ts';
 import type { ScriptLocation } from '../../base/stack.ts';
 import { exitNow } from '../../base/threads/exit-guard.ts';
 import { startThread } from '../../base/threads/thread.ts';
@@ -22,7 +22,6 @@ import { startThread } from '../../base/threads/thread.ts';
 export interface RunAway {
   /** One sentence, with the innermost line of the program. */
   readonly summary: string;
-  /** The program's call stack, innermost first. */
   readonly stack: readonly string[];
 }
 
@@ -80,7 +79,6 @@ export async function withoutEventLimit<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Starts the watching thread, once per process. */
 export function watchForRunAways(): void {
   // The watcher can stop only the main thread.
   if (isWatched || !isMainThread) return;

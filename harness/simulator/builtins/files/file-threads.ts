@@ -26,9 +26,8 @@ export class FileThreads {
   readonly #host: Host;
   readonly #findRandom: () => Random;
   readonly #readSize: () => string | undefined;
-  /** Each starts a call that has found no free thread. */
+  /** The functions that start the calls which are waiting for a free thread. */
   readonly #queue = new Set<() => void>();
-  /** The calls that have not taken effect. */
   readonly #pending = new Set<FileCall>();
   #poolSize: number | undefined;
   #activeCalls = 0;

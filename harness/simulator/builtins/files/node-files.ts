@@ -109,7 +109,6 @@ export class Inode {
     return inode?.isAbsent === true ? undefined : inode;
   }
 
-  /** The entries of a directory, by name. */
   list(): [string, Inode][] {
     const { source } = this;
     if (this.type !== S_IFDIR) fail('ENOTDIR');
@@ -171,7 +170,6 @@ export class NodeFiles {
     return Object.assign(this.createInode(S_IFCHR | 0o666), { target: name });
   }
 
-  /** Puts an empty directory at this absolute path, and returns it. */
   mount(path: string): Inode {
     const names = path.split('/').filter((name) => name !== '');
     return names.reduce((parent, name, at) => {

@@ -9,7 +9,6 @@ import { outsideHost } from './resolve.ts';
 import { DEFAULT, type Imported } from './rewrite.ts';
 import type { EsScript, Link } from './scripts.ts';
 
-/** One export of a module. */
 interface Binding {
   readonly read: () => unknown;
   /** Whether the value can no longer change. */
@@ -109,7 +108,6 @@ export class EsModule {
     return this.#resolvedDependencies;
   }
 
-  /** Whether this module, or one that it imports, has a top-level await. */
   isAsync(seen = new Set<EsModule>()): boolean {
     if (seen.has(this)) return false;
     seen.add(this);
@@ -179,7 +177,7 @@ export class EsModule {
     return [...this.#script.exports.keys(), ...inherited.filter((name) => name !== 'default')];
   }
 
-  /** @param asking the modules whose `export *` has led here */
+  /** @param importChain the modules whose `export *` has led here */
   findExport(name: string, importChain: readonly EsModule[] = []): Binding | undefined {
     if (this.#bindings.has(name)) return this.#bindings.get(name);
     const source = this.#script.exports.get(name);

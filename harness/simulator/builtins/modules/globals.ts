@@ -22,7 +22,7 @@ const NODE_GLOBALS = new Set([
   'sessionStorage',
 ]);
 
-/** The accessors need these themselves. */
+/** The accessors that `divert` installs use these names themselves. */
 const NEVER_DIVERTED = new Set(['globalThis', 'Object', 'Reflect', 'Symbol']);
 
 /** The hosts that run a program. The harness's host uses the real globals. */
@@ -91,12 +91,8 @@ const missingNames = new Proxy(
       const hostGlobal = receiver === globalThis ? findCurrentGlobal() : undefined;
       if (hostGlobal === undefined) return Reflect.set(plain, key, value, receiver);
       // In strict code, assigning an undeclared name throws. V8 skips that check when it meets a proxy.
-      if (
-        typeof key === 'string' &&
-        !(key in hostGlobal) &&
-        isCalledByStrictCode(set) &&
-        isBareAssignment(key)
-      )
+      const isUndeclared = typeof key === 'string' && !(key in hostGlobal);
+      if (isUndeclared && isCalledByStrictCode(set) && isBareAssignment(key))
         throw new ReferenceError(`${key} is not defined`);
       return Reflect.set(hostGlobal, key, value);
     },

@@ -109,7 +109,6 @@ export function afterLastProgram(cleanup: () => void): void {
   finalCleanups.push(cleanup);
 }
 
-/** Watches the classes of a built-in module. */
 export function watchMembers(module: unknown): void {
   if (!isObject(module) || livePatches.size === 0 || snapshots.has(module)) return;
   watch(module);

@@ -75,7 +75,6 @@ export class ModuleRegistry {
     this.#globals = OWN_GLOBALS.map((name): unknown => Reflect.get(global, name));
   }
 
-  /** Imports a user's module, whose URL may have parameters. */
   async import(url: string): Promise<Exports> {
     return this.load(url);
   }
@@ -207,12 +206,8 @@ export class ModuleRegistry {
 
 /** A `process` for a host without a simulated one. It keeps the host's listeners off the real process. */
 export function createProcessOverlay(replaced: object = {}): NodeJS.Process {
-  const overrides = {
-    env: createOverlay(process.env),
-    _events: Object.create(null) as object,
-    _eventsCount: 0,
-  };
-  return Object.assign(createOverlay(process), overrides, replaced);
+  const noListeners = { _events: Object.create(null) as object, _eventsCount: 0 };
+  return Object.assign(createOverlay(process), { env: createOverlay(process.env) }, noListeners, replaced);
 }
 
 function parseJson(text: string, file: string): unknown {

@@ -39,9 +39,7 @@ export function resolveImport(specifier: string, importer: string): string {
   return resolveCached(importCache, specifier, importer, () => {
     const source = findUserSource(specifier, importer);
     if (source !== undefined) return pathToFileURL(source).href;
-    const url = resolveOncePerDirectory('import', specifier, importer, () =>
-      resolveWithNode(specifier, importer),
-    );
+    const url = resolveShared('import', specifier, importer, () => resolveWithNode(specifier, importer));
     if (!url.startsWith('file:') || !isUserFile(importer) || isFile(fileURLToPath(url))) return url;
     // Node.js has found the package, but the path in it is incomplete: `lodash/debounce`.
     const file = findSource(fileURLToPath(url));
@@ -60,9 +58,7 @@ export function resolveRequire(
     return resolveCached(requireCache, key, importer, () => {
       const find = (): string => module.createRequire(importer).resolve(specifier, options);
       if (key !== specifier) return find(); // The caller has given its own search paths.
-      return (
-        findUserSource(specifier, importer) ?? resolveOncePerDirectory('require', specifier, importer, find)
-      );
+      return findUserSource(specifier, importer) ?? resolveShared('require', specifier, importer, find);
     });
   } catch (error) {
     const written = findWritten(specifier, importer);
@@ -96,7 +92,7 @@ function resolveCached(
 }
 
 /** Asking Node.js is slow, and most files of a package import what others have imported before. */
-function resolveOncePerDirectory(
+function resolveShared(
   kind: 'import' | 'require',
   specifier: string,
   importer: string,

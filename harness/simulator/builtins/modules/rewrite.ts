@@ -14,7 +14,6 @@ export const IMPORT = '$mport';
 export const LINK = '$link$';
 export const DEFAULT = '$dflt$';
 
-/** An export of another module. */
 export interface Imported {
   /** An index of `requests`. */
   readonly request: number;
@@ -39,7 +38,6 @@ export interface Outline {
   hasAwait: boolean;
 }
 
-/** Throws acorn's SyntaxError. */
 export function outlineModule(text: string, sourceType: 'module' | 'commonjs'): Outline {
   // With a warm cache, nothing is parsed.
   const acorn = createRequire(import.meta.url)('acorn') as typeof Acorn;

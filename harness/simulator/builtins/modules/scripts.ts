@@ -35,7 +35,6 @@ export interface CommonJsScript {
   readonly assigned: readonly Property[];
   /** As in `EsScript`, for `import()`. */
   readonly unwrapsDefault?: boolean;
-  /** Takes the values of `COMMONJS_VARIABLES`. */
   readonly run: (...values: unknown[]) => unknown;
 }
 

@@ -6,7 +6,6 @@ import { mounts } from '../files/system-calls.ts';
 
 const ENDINGS = ['', '.js', '.json', '/index.js'];
 
-/** The text of a file that the calling node has written. */
 export function readWritten(file: string): string | undefined {
   const host = currentHost();
   const inode = host && mounts.get(host)?.tryFind(file);

@@ -10,7 +10,6 @@ import { UNDECLARED } from './dns.ts';
 import { type Endpoint, isBroadcast, isMulticast } from './endpoint.ts';
 import type { NetworkHost } from './handle.ts';
 
-/** What Node.js has put on the handle that this one replaces. */
 export interface RealHandle {
   readonly lookup: unknown;
   close(): void;

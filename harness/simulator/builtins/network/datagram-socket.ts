@@ -4,10 +4,8 @@ import type { Endpoint } from './endpoint.ts';
 /** Linux counts its own record of each datagram against the receive buffer. */
 export const RECORD_BYTES = 768;
 
-/** A bound socket, as the network sees it. */
 export interface DatagramSocket {
   readonly isShared: boolean;
-  /** The multicast addresses that it has joined. */
   readonly groups: ReadonlySet<string>;
   /** The free space in the receive buffer. It is negative if the buffer is full. */
   readonly roomBytes: number;

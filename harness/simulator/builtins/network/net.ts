@@ -39,7 +39,7 @@ type ServerInternals = Server & {
   pauseOnConnect: boolean;
   highWaterMark: number;
   keepAlive: boolean;
-  /** In seconds. */
+  /** This delay is in seconds. */
   keepAliveInitialDelay: number;
 };
 

@@ -37,7 +37,6 @@ export class SocketHandle extends Handle {
   #deferredReads = 0;
   /** The rest of the current write, which did not fit into the send buffer. It is lost if the handle closes. */
   #unsent: Uint8Array[] = [];
-  /** The callback of the current write. */
   #onWritten: ((error?: Error) => void) | undefined;
 
   constructor(host: NetworkHost, end: SocketEnd) {

@@ -28,7 +28,6 @@ export interface SocketEnd extends StreamEnd {
   readonly isUnreachable: boolean;
   /** Whether the received `reset` stands for a timeout. */
   readonly hasTimedOut: boolean;
-  /** How much the send buffer can take. */
   readonly roomBytes: number;
   /** Whether the sender should wait until `drained` is called. */
   readonly isFull: boolean;

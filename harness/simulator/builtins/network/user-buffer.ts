@@ -25,7 +25,6 @@ export class UserBuffer {
     return this.#buffer.length;
   }
 
-  /** Returns whether the driver wants more. */
   push(bytes: Buffer): boolean {
     this.#buffer.set(bytes);
     const wantsMore = this.#callback(bytes.length, this.#buffer) !== false;

@@ -44,6 +44,8 @@ type OpenArguments = [
   ...descriptors: unknown[],
 ];
 
+const IN_MEMORY: OpenArguments = [':memory:', ':memory:', true, false, false, 0, null, null, null, null];
+
 interface Addon {
   readonly Database: new (...args: OpenArguments) => Database;
   readonly Statement: { readonly prototype: Statement };
@@ -160,23 +162,10 @@ function releaseAfterClose<T extends { close(): unknown }>(resource: T, release:
 
 function createEvaluator(addon: Addon): Evaluate {
   const statements = new Map<string, Statement>();
-  let evaluatorDatabase: Database | undefined;
-  return (expression, args) =>
-    statements
-      .getOrInsertComputed(expression, () => {
-        evaluatorDatabase ??= new addon.Database(
-          ':memory:',
-          ':memory:',
-          true,
-          false,
-          false,
-          0,
-          null,
-          null,
-          null,
-          null,
-        );
-        return evaluatorDatabase.prepare(`SELECT ${expression}`, {}, false, false).pluck().safeIntegers();
-      })
-      .get(args);
+  let database: Database | undefined;
+  const prepare = (expression: string): Statement => {
+    database ??= new addon.Database(...IN_MEMORY);
+    return database.prepare(`SELECT ${expression}`, {}, false, false).pluck().safeIntegers();
+  };
+  return (expression, args) => statements.getOrInsertComputed(expression, prepare).get(args);
 }

@@ -94,7 +94,6 @@ export class Connection implements StatementEffects {
     }
   }
 
-  /** Call when the real connection is closed. */
   release(): void {
     for (const release of this.#releases.splice(0)) release();
   }

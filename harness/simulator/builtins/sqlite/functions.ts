@@ -9,7 +9,7 @@ import { fillRandomly } from '../randomness.ts';
 export interface SqlFunction {
   readonly name: string;
   readonly run: (...args: unknown[]) => unknown;
-  /** Otherwise it takes as many arguments as `run` declares. */
+  /** Whether the function takes any number of arguments, and not only as many as `run` declares. */
   readonly varargs?: boolean;
   /** Indexes and generated columns need this. SQLite still calls the function anew for each run of a statement. */
   readonly deterministic?: boolean;
@@ -31,6 +31,9 @@ export function listFunctions(host: Host, evaluate: Evaluate): SqlFunction[] {
     const now = new Date(host.wall()).toISOString();
     return /^now/i.test(text) ? [now] : [now, 'subsec'];
   };
+  // A missing time means 'now'. If even earlier arguments are missing, SQLite handles the call as it is.
+  const replaceNowAt = (args: unknown[], index: number): unknown[] =>
+    args.length < index ? args : args.toSpliced(index, 1, ...replaceNow(args[index]));
   const pickBlob = (size: unknown): Buffer => {
     const length = evaluate('length(zeroblob(?))', [size]);
     return fillRandomly(host, Buffer.alloc(Math.max(1, Number(length))));
@@ -38,18 +41,11 @@ export function listFunctions(host: Host, evaluate: Evaluate): SqlFunction[] {
   return [
     ...Object.entries(TIME_POSITIONS).map(([name, timeIndex]): SqlFunction => ({
       name,
-      run: (...args) =>
-        call(
-          name,
-          args.length < timeIndex ? args : args.toSpliced(timeIndex, 1, ...replaceNow(args[timeIndex])),
-        ),
+      run: (...args) => call(name, replaceNowAt(args, timeIndex)),
       varargs: true,
       deterministic: true,
     })),
-    ...Object.entries(KEYWORDS).map(([name, equivalent]) => ({
-      name,
-      run: () => call(equivalent, replaceNow()),
-    })),
+    ...Object.entries(KEYWORDS).map(([name, alias]) => ({ name, run: () => call(alias, replaceNow()) })),
     {
       name: 'timediff',
       run: (a, b) => call('timediff', [replaceNow(a)[0], replaceNow(b)[0]]),

@@ -43,11 +43,10 @@ function splitStatements(sql: string): Token[][] {
 /** The edits for one statement. An edit has the form of a token: its text replaces its range. */
 function listEdits(tokens: readonly Token[], effects: StatementEffects): Token[] {
   const words = tokens.map(({ text }) => text);
-  if (words[0] === 'attach')
-    return wrapInCall(
-      'splitbrain_attach',
-      tokens.slice(words[1] === 'database' ? 2 : 1, words.lastIndexOf('as')),
-    );
+  if (words[0] === 'attach') {
+    const fileStart = words[1] === 'database' ? 2 : 1;
+    return wrapInCall('splitbrain_attach', tokens.slice(fileStart, words.lastIndexOf('as')));
+  }
   if (words[0] === 'vacuum' && words.includes('into'))
     return wrapInCall('splitbrain_output', tokens.slice(words.indexOf('into') + 1));
   if (words[0] === 'pragma') {

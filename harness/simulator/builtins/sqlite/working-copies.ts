@@ -15,7 +15,6 @@ import { mounts } from '../files/system-calls.ts';
 import { createRefusal, refuse } from '../replace.ts';
 import { createScratchDirectory } from './scratch.ts';
 
-/** The endings of the files that make up a database. */
 export const SUFFIXES = ['', '-journal', '-wal', '-shm'];
 
 export interface DatabaseUse {
@@ -29,7 +28,6 @@ interface Copy {
   users: number;
 }
 
-/** The working copies of each host that runs an application's instance. */
 export const workingCopies = new WeakMap<Host, WorkingCopies>();
 
 export class WorkingCopies {
@@ -41,7 +39,7 @@ export class WorkingCopies {
   readonly #copies = new Map<string, Copy>();
   #scratch: string | undefined;
 
-  /** @param opened may throw a refusal */
+  /** @param onOpen called before SQLite opens a file, and may throw a refusal */
   constructor(host: Host, files: NodeFiles, onOpen: (use: DatabaseUse) => void) {
     this.#host = host;
     this.#files = files;
@@ -94,7 +92,6 @@ export class WorkingCopies {
         copy.users > 0 ? this.#copyIn(inode, real + SUFFIXES[at]) : this.#removeCopy(path);
   }
 
-  /** Keeps a copy until the returned function is called. */
   hold(use: DatabaseUse): () => void {
     this.provide(use);
     let copy = this.#copies.get(use.path);
