@@ -74,6 +74,7 @@ export const TIERS = {
         'integration/sim/{audit,steps}/*',
         // The user's own data and secrets.
         'e2e/commands/secrets',
+        'e2e/reports/serve-users',
         'e2e/alone/in-tests/own-data',
         'e2e/alone/races/own-database',
         'e2e/alone/in-tests/own-files',

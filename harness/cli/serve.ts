@@ -7,6 +7,7 @@ import { isIPv6, type AddressInfo } from 'node:net';
 import { Command } from 'commander';
 import { UsageError } from '../base/errors.ts';
 import { wholeNumber } from '../plan/values.ts';
+import { canIdentifyClients } from '../tasks/serve/client-user.ts';
 import { isLoopback } from '../tasks/serve/guard.ts';
 import { startServer } from '../tasks/serve/server.ts';
 
@@ -49,6 +50,8 @@ async function serve(store: string, { host, baseline, ...options }: ServeOptions
   const bound = server.address() as AddressInfo;
   if (!isLoopback(bound.address)) {
     process.stderr.write(`warning: there is no login; anyone who reaches ${host} can read and delete runs\n`);
+  } else if (!canIdentifyClients()) {
+    process.stderr.write('warning: there is no login; every user of this machine can read and delete runs\n');
   }
   process.stdout.write(
     `Serving ${store} at http://${isIPv6(host) ? `[${host}]` : host}:${bound.port}/ until Ctrl-C\n`,

@@ -4,9 +4,10 @@
  */
 import { once } from 'node:events';
 import { createReadStream, lstatSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
-import { createAdaptorServer, type ServerType } from '@hono/node-server';
+import { createAdaptorServer, type HttpBindings, type ServerType } from '@hono/node-server';
 import { Hono, type Context } from 'hono';
 import { HTTPException } from 'hono/http-exception';
 import { streamSSE } from 'hono/streaming';
@@ -24,7 +25,8 @@ import { isRunning } from '../../store/load.ts';
 import { Catalogue } from '../pages/catalogue.ts';
 import { listSearches } from '../pages/searches.ts';
 import { createProgressPrinter } from '../pages/suite-page.ts';
-import { SAFE_HEADERS, STORED_FILE_POLICY, checkRequest } from './guard.ts';
+import { canIdentifyClients, createUserCheck } from './client-user.ts';
+import { SAFE_HEADERS, STORED_FILE_POLICY, checkRequest, isLoopback } from './guard.ts';
 import { ProgressReader } from './progress.ts';
 import { isRunDirectory } from '../../store/directory.ts';
 
@@ -44,10 +46,11 @@ export async function startServer(
     throw new UsageError(`${store} is a single run; pass the results directory that contains it`);
   const catalogue = new Catalogue(store, { baseline, served: true });
   await catalogue.suite(createProgressPrinter());
-  const app = new Hono();
+  let checkUser: ReturnType<typeof createUserCheck> | undefined = createUserCheck();
+  const app = new Hono<{ Bindings: HttpBindings }>();
   app.use(async (context, next) => {
     for (const [name, value] of Object.entries(SAFE_HEADERS)) context.header(name, value);
-    const refusal = checkRequest(context.req.raw, host);
+    const refusal = checkUser?.(context.env.incoming.socket) ?? checkRequest(context.req.raw, host);
     return refusal === undefined ? next() : context.text(refusal, 403);
   });
   app.get('/', (context) => serveLive(context, async () => suiteView(await catalogue.suite(), true)));
@@ -78,6 +81,8 @@ export async function startServer(
         : `cannot listen on ${host}, port ${port}: ${messageOf(error)}; choose another --host or --port`,
     );
   });
+  // The kernel knows the user of a client only if the client is on this machine.
+  if (!isLoopback((server.address() as AddressInfo).address) || !canIdentifyClients()) checkUser = undefined;
   return server;
 }
 
