@@ -9,7 +9,7 @@ import { timerMs } from '../base/time.ts';
 import { parseOptions } from '../plan/options.ts';
 import { duration } from '../plan/values.ts';
 import { Simulators } from '../tasks/suite/run.ts';
-import { type VerifyOptions, assertGreen, prepareVerification } from './verify.ts';
+import { type VerifyOptions, assertPasses, prepareVerification } from './verify.ts';
 import { loadInMainContext } from './sandbox.ts';
 
 /** Jest and Vitest take a timeout as the last argument. In mocha, the function sets it through `this`. */
@@ -24,7 +24,7 @@ interface Runner {
 }
 
 /** Extra time to build an image, start a cluster, and report and shrink a failure. */
-const AROUND_MS = 600_000;
+const OVERHEAD_MS = 600_000;
 
 export function defineTests(globals: object, target: string | URL, options: VerifyOptions = {}): void {
   const main = loadInMainContext<{ defineTests: typeof defineTests }>(import.meta.url);
@@ -42,25 +42,28 @@ export function defineTests(globals: object, target: string | URL, options: Veri
   const [test] = verification.source.config.tests;
   describe(String(test.target), () => {
     const simulators = new Simulators(verification.jobs);
-    const over = new AbortController();
-    const signal = AbortSignal.any([over.signal, ...(options.signal === undefined ? [] : [options.signal])]);
-    const begun: Promise<unknown>[] = [];
+    const suiteEnded = new AbortController();
+    const signal = AbortSignal.any([
+      suiteEnded.signal,
+      ...(options.signal === undefined ? [] : [options.signal]),
+    ]);
+    const startedTests: Promise<unknown>[] = [];
     after(async function () {
-      this?.timeout?.(AROUND_MS);
+      this?.timeout?.(OVERHEAD_MS);
       // A test that has timed out still has a cluster to remove.
-      over.abort();
-      await Promise.allSettled(begun);
+      suiteEnded.abort();
+      await Promise.allSettled(startedTests);
       await simulators.close();
-    }, AROUND_MS);
+    }, OVERHEAD_MS);
     for (const entry of entriesOf(test)) {
       // An invalid option fails its own test, when the run is planned, and not the whole file.
-      const timeoutMs = attempt(() => estimateTimeout(entry)) ?? AROUND_MS;
+      const timeoutMs = attempt(() => estimateTimeout(entry)) ?? OVERHEAD_MS;
       it(
         `${entry.name} should ${entry.expect === 'caught' ? 'be caught' : 'satisfy its claims'}`,
         async function () {
           this?.timeout?.(timeoutMs);
-          const verdict = assertGreen({ ...verification, signal }, simulators, new Map([[entry.name, []]]));
-          begun.push(verdict);
+          const verdict = assertPasses({ ...verification, signal }, simulators, new Map([[entry.name, []]]));
+          startedTests.push(verdict);
           await verdict;
         },
         timeoutMs,
@@ -70,8 +73,8 @@ export function defineTests(globals: object, target: string | URL, options: Veri
 }
 
 /**
- * Each step of a run has a limit of its own, and says what hung. So the timeout is the sum of all: a run with its
- * stalls, the last recovery, and the checks.
+ * Each step of a run has its own time limit, whose error says what hung. The test's timeout must not fire before those,
+ * so it is their sum: the main phase with its stalls, the recoveries, and the checks.
  */
 function estimateTimeout(entry: Entry): number {
   const {
@@ -81,5 +84,5 @@ function estimateTimeout(entry: Entry): number {
     checkLimit = CHECK_LIMIT_MS,
   } = parseOptions(entry, 'test');
   const runMs = 3 * timeLimit + 2 * (recoveryLimit ?? defaultRecoveryMs(operationTimeout)) + checkLimit;
-  return timerMs(AROUND_MS + Math.max(entry.runs * runMs, duration('budget', findSearchBudget(entry))));
+  return timerMs(OVERHEAD_MS + Math.max(entry.runs * runMs, duration('budget', findSearchBudget(entry))));
 }

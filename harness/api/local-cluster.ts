@@ -15,7 +15,7 @@ import { nodeNames } from '../run/cluster-nodes.ts';
 import { loadTarget, assertNodeProgram } from '../run/target/load-target.ts';
 import { resolveTargetModule } from '../run/target/reference.ts';
 
-const NODES = 3;
+const DEFAULT_NODES = 3;
 
 /** The settings of `startCluster`. */
 export interface ClusterSettings {
@@ -40,9 +40,12 @@ export async function startCluster(
   what: string | NodeProgram,
   settings: ClusterSettings = {},
 ): Promise<LocalCluster> {
-  const own = typeof what === 'string' ? await ofTarget(what) : { program: what, nodes: NODES, options: {} };
-  const options = { ...own.options, ...settings.options };
-  const names = nodeNames(withinLimit(LIMITS.nodes, 'nodes', settings.nodes ?? own.nodes));
+  const defaults =
+    typeof what === 'string'
+      ? await loadTargetProgram(what)
+      : { program: what, nodes: DEFAULT_NODES, options: {} };
+  const options = { ...defaults.options, ...settings.options };
+  const names = nodeNames(withinLimit(LIMITS.nodes, 'nodes', settings.nodes ?? defaults.nodes));
   if (names.length === 0)
     throw new UsageError(`nodes: expected a number of at least 1, got ${String(settings.nodes)}`);
   const directory = settings.directory ?? (await mkdtemp(join(tmpdir(), 'splitbrain-cluster-')));
@@ -54,11 +57,12 @@ export async function startCluster(
     if (settings.directory === undefined) await rm(directory, { recursive: true, force: true });
   };
   try {
+    // Each node has one port for its peers, and one for clients.
     while (ports.length < 2 * names.length) ports.push(await reservePort());
-    const nodes = Object.fromEntries(names.map((id, at) => [id, `127.0.0.1:${ports[at].port}`]));
-    for (const [at, id] of names.entries()) {
-      const place = { clientPort: ports[names.length + at].port, directory: join(directory, id) };
-      running.set(id, await startNode(own.program, { id, nodes, options, ...place }));
+    const nodes = Object.fromEntries(names.map((id, index) => [id, `127.0.0.1:${ports[index].port}`]));
+    for (const [index, id] of names.entries()) {
+      const location = { clientPort: ports[names.length + index].port, directory: join(directory, id) };
+      running.set(id, await startNode(defaults.program, { id, nodes, options, ...location }));
     }
   } catch (error) {
     await stop();
@@ -69,7 +73,9 @@ export async function startCluster(
   return { addresses: Object.fromEntries([...running].map(([id, { address }]) => [id, address])), stop };
 }
 
-async function ofTarget(name: string): Promise<{ program: NodeProgram; nodes: number; options: JsonObject }> {
+async function loadTargetProgram(
+  name: string,
+): Promise<{ program: NodeProgram; nodes: number; options: JsonObject }> {
   const target = await loadTarget(resolveTargetModule(name, targets));
   assertNodeProgram(target, 'startCluster');
   const { nodeModule, nodes, options, upOptions } = target;

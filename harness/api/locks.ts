@@ -24,7 +24,7 @@ const SERVICES = {
 const ATTEMPT_MS = 3000;
 const RETRY_MS = 50;
 /** Shorter leases leave no time to renew them, and `coordination` grants no longer ones. */
-const TTL_MS = { least: 500, usual: 10_000, most: 60_000 };
+const TTL_MS = { min: 500, default: 10_000, max: 60_000 };
 /** `coordination` makes a path of the name, and needs the rest of that path for the owner and its place in line. */
 const DIRECTORY_BYTES_MAX = KEY_BYTES_MAX - 100;
 
@@ -52,38 +52,38 @@ export interface Lock {
 
 /** Waits for the lock with this name. Rejects with a `Refusal` if it is not granted in time. */
 export async function acquireLock(name: string, settings: LockSettings): Promise<Lock> {
-  const { service: kind, addresses, ttlMs = TTL_MS.usual, waitMs = 30_000 } = settings;
+  const { service: kind, addresses, ttlMs = TTL_MS.default, waitMs = 30_000 } = settings;
   if (!Object.hasOwn(SERVICES, kind))
     throw new UsageError(`service: expected one of ${Object.keys(SERVICES).join(', ')}, got "${kind}"`);
-  if (!(Number.isFinite(ttlMs) && ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most))
-    throw new UsageError(`ttlMs: expected ${TTL_MS.least} to ${TTL_MS.most}, got ${ttlMs}`);
+  if (!(Number.isFinite(ttlMs) && ttlMs >= TTL_MS.min && ttlMs <= TTL_MS.max))
+    throw new UsageError(`ttlMs: expected ${TTL_MS.min} to ${TTL_MS.max}, got ${ttlMs}`);
   if (!(waitMs >= 0)) throw new UsageError(`waitMs: expected a number of at least 0, got ${waitMs}`);
-  requireName(name, kind);
+  assertValidName(name, kind);
   const context = connect(addresses);
   if (context.nodes.length < 2)
     throw new UsageError(
       'addresses: expected the addresses of all nodes, including the resource node that the lock protects',
     );
   const service = SERVICES[kind](context, ttlMs);
-  const until = context.now() + waitMs;
+  const deadline = context.now() + waitMs;
   for (let attempt = 1; ; attempt++) {
-    const asked = await service.acquire(
+    const reply = await service.acquire(
       name,
       `${context.session}.${attempt}`,
       context.now() + ATTEMPT_MS,
       null,
     );
-    if (asked.kind === 'done' && context.now() < asked.value.validUntil)
-      return held({ name, service, context }, asked.value);
+    if (reply.kind === 'done' && context.now() < reply.value.validUntil)
+      return holdLock({ name, service, context }, reply.value);
     const error =
-      asked.kind === 'done' ? 'the lease had already expired when the response arrived' : asked.error;
-    if (context.now() >= until) throw new Refusal(`the lock "${name}" was not granted: ${error}`);
+      reply.kind === 'done' ? 'the lease had already expired when the response arrived' : reply.error;
+    if (context.now() >= deadline) throw new Refusal(`the lock "${name}" was not granted: ${error}`);
     await context.sleep(RETRY_MS);
   }
 }
 
-/** The protocols take a server's refusal of a name for a lock that is held, and would ask until the time is over. */
-function requireName(name: unknown, kind: LockSettings['service']): void {
+/** The protocols cannot tell a rejected name from a lock that is held, and would retry until the wait is over. */
+function assertValidName(name: unknown, kind: LockSettings['service']): void {
   if (typeof name !== 'string') throw new UsageError(`name: expected a string, got ${typeof name}`);
   if (kind === 'coordination' && directoryOf(name).length > DIRECTORY_BYTES_MAX)
     throw new UsageError(
@@ -99,33 +99,34 @@ interface Holder {
   readonly context: ClientContext;
 }
 
-function held({ name, service, context }: Holder, first: Grant): Lock {
+function holdLock({ name, service, context }: Holder, firstGrant: Grant): Lock {
   const ended = new AbortController();
   const { signal } = ended;
-  let grant = first;
+  let grant = firstGrant;
   const leftMs = (): number => grant.validUntil - context.now();
-  const watch = (): (() => void) =>
+  const startExpiryTimer = (): (() => void) =>
     startTimer(leftMs(), () =>
       ended.abort(
         new Error(`the lease of the lock "${name}" may have expired, so another client may hold the lock`),
       ),
     );
   const renew = async (): Promise<void> => {
-    let cancel = watch();
+    let cancelExpiryTimer = startExpiryTimer();
     for (;;) {
+      // Renewing after a third of the remaining time, for at most half of the rest, leaves room for retries.
       await sleep(Math.max(RETRY_MS, leftMs() / 3), signal);
       if (signal.aborted) break;
-      const asked = await service.renew(name, grant, context.now() + leftMs() / 2);
-      if (asked.kind !== 'done') continue;
-      cancel();
-      grant = asked.value;
-      cancel = watch();
+      const reply = await service.renew(name, grant, context.now() + leftMs() / 2);
+      if (reply.kind !== 'done') continue;
+      cancelExpiryTimer();
+      grant = reply.value;
+      cancelExpiryTimer = startExpiryTimer();
     }
-    cancel();
+    cancelExpiryTimer();
   };
   const renewing = renew();
   return {
-    token: first.token,
+    token: firstGrant.token,
     signal,
     async release() {
       ended.abort(new Error(`the lock "${name}" was released`));

@@ -31,26 +31,26 @@ export async function assertMended(file: string | URL): Promise<void> {
   const main = loadInMainContext<{ assertMended: typeof assertMended }>(import.meta.url);
   if (main !== undefined) return main.assertMended(file);
   const path = file instanceof URL ? fileURLToPath(file) : file;
-  const earlier = await readStoredRun(path);
-  const testbed = await loadStoredTestbed(earlier);
-  if (!isSimulator(earlier.runtime ?? '')) assertNodeProgram(testbed.target, 'assertMended()');
-  const notFixed = await guardExit(() => runRegression(earlier, createLocalEvaluator(testbed), testbed));
+  const stored = await readStoredRun(path);
+  const testbed = await loadStoredTestbed(stored);
+  if (!isSimulator(stored.runtime ?? '')) assertNodeProgram(testbed.target, 'assertMended()');
+  const notFixed = await guardExit(() => runRegression(stored, createLocalEvaluator(testbed), testbed));
   if (notFixed === undefined) {
-    const file = quoted(fromHere(path));
-    if (earlier.isOutdated) process.stderr.write(`note: ${file} ${OUTDATED_NOTE} ${file}\n`);
+    const shownPath = quoted(fromHere(path));
+    if (stored.isOutdated) process.stderr.write(`note: ${shownPath} ${OUTDATED_NOTE} ${shownPath}\n`);
     return;
   }
-  const { scenario = earlier.scenario, outcome } = notFixed.run ?? {};
-  // A failing neighbour has no file yet, and the given one would not show its failure.
-  const replayed =
-    scenario === earlier.scenario || outcome?.failure === undefined
+  const { scenario = stored.scenario, outcome } = notFixed.run ?? {};
+  // If one of the similar runs has failed, the given file would not show that failure, so it gets a new file.
+  const reproPath =
+    scenario === stored.scenario || outcome?.failure === undefined
       ? path
       : writeRepro(mkdtempSync(join(tmpdir(), 'splitbrain-neighbour-')), {
           scenario,
           failure: outcome.failure,
           ...(await locateFailure(await findSimRuntime(testbed, scenario.variant))),
         });
-  const command = formatCommand('replay', replayed, { scenario, runtime: testbed.modules.simulator });
+  const command = formatCommand('replay', reproPath, { scenario, runtime: testbed.modules.simulator });
   throw new AssertionError({
     message: `${notFixed.why}\n\n${describeScenario(scenario)}\n\nTo replay the failure: ${command}`,
     stackStartFn: assertMended,

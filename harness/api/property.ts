@@ -68,7 +68,7 @@ const OPTIONS = listFields<ClusterPropertyOptions>()(
   'out',
 );
 
-interface Found {
+interface SavedFailure {
   readonly failure: Failure;
   readonly file: string | undefined;
 }
@@ -110,10 +110,10 @@ class ClusterRuns {
   readonly #options: ClusterPropertyOptions;
   readonly #draw: (seed: number) => Scenario;
   readonly #outcomes = new Map<string, Outcome>();
-  readonly #found = new WeakMap<Scenario, Found>();
+  readonly #found = new WeakMap<Scenario, SavedFailure>();
   #testbed: Testbed | undefined;
   /** The failure that is being shrunk: how it failed, when it was found, and the directory of its `repro.json`. */
-  #first: (OriginalFailure & { readonly time: number; readonly directory: string }) | undefined;
+  #original: (OriginalFailure & { readonly time: number; readonly directory: string }) | undefined;
 
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
     checkFields(options, OPTIONS, 'clusterProperty');
@@ -134,15 +134,15 @@ class ClusterRuns {
     const testbed = { target: this.#target, families: this.#options.faults ?? [] };
     const budgetMs = duration('clusterProperty: shrinkBudget', this.#options.shrinkBudget ?? '30s');
     const hasTimeLeft = (): boolean =>
-      this.#first === undefined || performance.now() - this.#first.time < budgetMs;
+      this.#original === undefined || performance.now() - this.#original.time < budgetMs;
     const draw = (seed: number): Scenario => {
-      // A property may be asserted again, and then every kind of failure counts.
-      this.#first = undefined;
+      // fast-check draws only when it is not shrinking, so a new draw begins a new search.
+      this.#original = undefined;
       return guardExitSync(() => this.#draw(seed));
     };
     const scenarios = new ScenarioArbitrary(draw, buildShrinkRules(testbed), hasTimeLeft);
     return fc.property(
-      scenarios.map((scenario) => this.#withText(scenario)),
+      scenarios.map((scenario) => this.#withPrintedForm(scenario)),
       (scenario) => this.#run(scenario),
     );
   }
@@ -152,8 +152,10 @@ class ClusterRuns {
     const outcome = await this.#evaluate(scenario);
     const { valid, failure } = outcome;
     fc.pre(valid !== 'unknown');
-    if (failure === undefined || (this.#first !== undefined && !failsAlike(outcome, this.#first))) return;
-    this.#found.set(scenario, { failure, file: this.#write(scenario, { ...outcome, failure }) });
+    if (failure === undefined) return;
+    // While shrinking, a different failure counts as a pass, so that the result still shows the original one.
+    if (this.#original !== undefined && !failsAlike(outcome, this.#original)) return;
+    this.#found.set(scenario, { failure, file: this.#writeRepro(scenario, { ...outcome, failure }) });
     throw new Error(`${failure.kind}: ${failure.summary}`);
   }
 
@@ -176,9 +178,9 @@ class ClusterRuns {
   }
 
   /** Writes `repro.json` if the target's module is known. Each smaller failure overwrites the previous one. */
-  #write(scenario: Scenario, failed: OriginalFailure): string | undefined {
+  #writeRepro(scenario: Scenario, failed: OriginalFailure): string | undefined {
     const { out = 'store' } = this.#options;
-    this.#first ??= {
+    this.#original ??= {
       ...failed,
       time: performance.now(),
       directory:
@@ -188,18 +190,18 @@ class ClusterRuns {
     };
     if (this.#module === undefined) return undefined;
     const named = { ...scenario, target: fileURLToPath(this.#module) };
-    return writeRepro(this.#first.directory, { scenario: named, failure: failed.failure });
+    return writeRepro(this.#original.directory, { scenario: named, failure: failed.failure });
   }
 
   /** The scenario, with the text that fast-check prints for it. */
-  #withText(scenario: Scenario): Scenario {
+  #withPrintedForm(scenario: Scenario): Scenario {
     const printed: Scenario = { ...scenario };
     const value = (): string => formatCounterexample(printed, this.#found.get(printed));
     return Object.defineProperty(printed, fc.toStringMethod, { value });
   }
 }
 
-function formatCounterexample(scenario: Scenario, found: Found | undefined): string {
+function formatCounterexample(scenario: Scenario, found: SavedFailure | undefined): string {
   const table = describeScenario(scenario);
   if (found === undefined) return `\n${table}\n`;
   const { failure, file } = found;

@@ -1,4 +1,4 @@
-/** A suite of one test, inside another test runner. It is judged like any other, and throws unless it is green. */
+/** Runs a suite of one test inside another test runner. It is judged like any suite, and throws unless it passes. */
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { gateSummary } from '../../reports/suite/gate-terminal.ts';
@@ -72,13 +72,13 @@ export function prepareVerification(reference: string | URL, options: VerifyOpti
 }
 
 /** Runs the entries of the verification, or only some of them. */
-export function assertGreen(
+export function assertPasses(
   verification: Verification,
   simulators: Simulators,
   only?: Selection['only'],
 ): Promise<Gate> {
-  return guardExit((refused) => {
-    const signal = AbortSignal.any([refused, verification.signal ?? refused]);
+  return guardExit((exitRefused) => {
+    const signal = AbortSignal.any([exitRefused, verification.signal ?? exitRefused]);
     return runAndJudge({ ...verification, signal }, simulators, only);
   });
 }
@@ -97,14 +97,14 @@ async function runAndJudge(
   );
   const gate = judgeSuite(joinAttempts([journal]), store);
   if (gate.valid === true) {
-    // A test runner shows nothing of a pass, so it would hide the runs that were left out.
+    // A test runner prints nothing for a pass, so the user would not learn that some runs did not fit the budget.
     if (gate.entries.some(({ runs }) => runs.noTime > 0)) process.stderr.write(`note: ${gate.headline}\n`);
     for (const entry of gate.entries) check?.(entry);
     return gate;
   }
-  const told = await new Catalogue(store).tellGate(gate);
+  const described = await new Catalogue(store).describeGateFindings(gate);
   // Test runners would show an AssertionError with an empty diff.
-  throw new Error(gateSummary(told, { colour: false, width: 100, brief: true }));
+  throw new Error(gateSummary(described, { colour: false, width: 100, brief: true }));
 }
 
 /**
@@ -127,7 +127,7 @@ export async function verifyTarget<const Nemesis>(
   const verification = prepareVerification(target, options);
   const simulators = new Simulators(verification.jobs);
   try {
-    return await assertGreen(verification, simulators);
+    return await assertPasses(verification, simulators);
   } finally {
     await simulators.close();
   }

@@ -20,7 +20,7 @@ const COMMANDS = inDist('harness/cli/commands');
 const CHECK = inDist('harness/cli/check/command');
 const THREADS = ['harness/tasks/check/worker', 'checkers/linearizable/worker'].map(inDist);
 /** Code that loads users' modules or writes a page stays outside. So do the classes of errors, which it shares. */
-const OUTSIDE = [
+const NOT_BUNDLED = [
   'harness/tasks/common/recheck',
   'harness/run/target/load-target',
   'harness/run/checks/run-checker',
@@ -30,7 +30,7 @@ const OUTSIDE = [
 ].map(inDist);
 
 /** Bundles only what `check` needs, and lets each module keep the URL that it has in dist/. */
-function ownModules(entry) {
+function createBundlePlugin(entry) {
   const fromBundle = (file) => `./${relative(dirname(entry), file)}`;
   return {
     name: 'own-modules',
@@ -38,11 +38,12 @@ function ownModules(entry) {
       bundler.onResolve({ filter: /^\./ }, ({ path, importer, kind }) => {
         const file = join(dirname(importer), path);
         const isOtherCommand = importer === COMMANDS && kind === 'dynamic-import' && file !== CHECK;
-        if (isOtherCommand || OUTSIDE.includes(file)) return { path: fromBundle(file), external: true };
+        if (isOtherCommand || NOT_BUNDLED.includes(file)) return { path: fromBundle(file), external: true };
         return undefined;
       });
+      // Threads start from their own bundles, and `import.meta.url` stays the URL of the original module.
       bundler.onLoad({ filter: /\.js$/ }, ({ path }) => ({
-        contents: withLateBuiltins(readFileSync(path, 'utf8'))
+        contents: withoutBuiltinImports(readFileSync(path, 'utf8'))
           .replaceAll(/(?<=moduleBeside\(import\.meta\.url, ')[^']+/g, (name) =>
             THREADS.includes(join(dirname(path), `${name}.js`)) ? `${name}.bundle` : name,
           )
@@ -52,11 +53,11 @@ function ownModules(entry) {
   };
 }
 
-/** An `import` would load a part of Node.js with all that it offers, even if no check ever needs it. */
-function withLateBuiltins(source) {
+/** Importing a built-in module evaluates all its lazy exports, which is slow. `getBuiltinModule` does not. */
+function withoutBuiltinImports(source) {
   // Commander needs this module only for commands that are programs of their own.
-  const needed = source.replace("import childProcess from 'node:child_process';", '');
-  return needed.replaceAll(
+  const withoutChildProcess = source.replace("import childProcess from 'node:child_process';", '');
+  return withoutChildProcess.replaceAll(
     /^import (\w+|\{[^}]*\}) from ('node:.*');/gm,
     (_, names, from) =>
       `const ${names.replaceAll(' as ', ': ')} = globalThis.process.getBuiltinModule(${from});`,
@@ -65,7 +66,7 @@ function withLateBuiltins(source) {
 
 /** Names and lines stay as they are, for stack traces. A comment above each part names its module. */
 async function bundle(entry, options) {
-  const plugins = [ownModules(entry)];
+  const plugins = [createBundlePlugin(entry)];
   const { outputFiles } = await build({
     entryPoints: [entry],
     bundle: true,
@@ -91,7 +92,7 @@ const { writeChunks } = await import(pathToFileURL(inDist('harness/cli/build/chu
 await writeChunks();
 
 for (const entry of THREADS) await bundle(entry, { format: 'esm' });
-// The command is a function, which bundled.ts calls. Code from its cache cannot use import().
+// The bundle is one function expression, which bundled.ts calls. Code from a V8 code cache cannot use import().
 await bundle(MAIN, {
   format: 'cjs',
   banner: { js: "(function (require, bundleUrl) { 'use strict'; const module = {};" },

@@ -1,10 +1,6 @@
 /**
- * `splitbrain cap`: measures, for each family of faults, which promises a target keeps and which clients it serves.
- * Under a partition, a system can answer all clients or stay consistent, but not both (Gilbert and Lynch, 2002). This
- * command shows what a target gave up.
- *
- * plan/cap.ts turns the options into runs, explore/measurement.ts defines and measures a run, and tasks/cap makes the
- * table.
+ * `splitbrain cap`: measures, for each fault type, which claims a target keeps and which clients it still serves. Under
+ * a partition, a system cannot both serve all clients and stay consistent, and this shows which one it gives up.
  */
 import { Command } from 'commander';
 import { capSummary } from '../../reports/index.ts';
@@ -67,6 +63,6 @@ async function cap(
   const page = writeCapPage(report, plan.out);
   print(json ? { ...report, page } : capSummary(report, { ...terminalStyle(), page }));
   const runs = targets.flatMap(({ cells }) => cells.flatMap((cell) => cell.runs));
-  const failed = runs.filter(({ harnessFailed }) => harnessFailed === true).length;
-  return toExitCode([valid], 2 * failed > runs.length);
+  const harnessFailures = runs.filter(({ harnessFailed }) => harnessFailed === true).length;
+  return toExitCode([valid], harnessFailures > runs.length / 2);
 }

@@ -1,7 +1,4 @@
-/**
- * `splitbrain demo`, which `npm start` runs: the main job in two short tests. A correct Raft passes under faults, and
- * a Raft with a famous mistake is caught under the same faults.
- */
+/** `splitbrain demo`: two short tests. A correct Raft passes under faults, and one with a well-known bug is caught. */
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
@@ -25,13 +22,13 @@ type DemoOptions = RunOptions & { readonly out: string; readonly verbose?: boole
 export const TARGET = 'raft';
 export const VARIANT = 'no-dedup';
 /**
- * Time limit for the broken Raft. With faults at the leader it is caught within 8 s in all measured runs, so bad luck
- * does not spoil a first look.
+ * The broken Raft is normally caught within 8 s. The limit is generous, so that the demo does not miss the bug by
+ * chance.
  */
 const BROKEN_LIMIT = '40s';
 /** Real clusters test the claim of progress only on request. The correct Raft needs a small part of this time. */
 const PROGRESS_LIMIT = '20s';
-const HOW_IT_SHOWS = [
+const BUG_EXPLANATION = [
   'Clients that get no response send their request again. A correct Raft notices that and acts once. This one acts',
   'twice, so a number that was appended once is in its list twice. A payment would have been made twice.',
   'The history is checked while it grows, and the test stops at the first violation.',
@@ -56,17 +53,17 @@ export function demoCommand(): Command {
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
-    .action(async ({ runtime: named, out, verbose = false }: DemoOptions) => {
-      const runtime = named === undefined ? await chooseRuntime() : findRuntime(named).name;
-      const mayFallBack = named === undefined && runtime !== 'process';
+    .action(async ({ runtime: runtimeName, out, verbose = false }: DemoOptions) => {
+      const runtime = runtimeName === undefined ? await chooseRuntime() : findRuntime(runtimeName).name;
+      const mayFallBack = runtimeName === undefined && runtime !== 'process';
       process.exitCode = await withWatch({ brief: !verbose }, (watch) =>
         runBoth({ ...BASE, runtime, out, verbose }, watch, mayFallBack),
       );
     });
 }
 
-async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): Promise<number> {
-  let base = asked;
+async function runBoth(requested: DemoOptions, watch: Watch, mayFallBack: boolean): Promise<number> {
+  let shared = requested;
   print(
     [
       '',
@@ -81,21 +78,21 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
     ].join('\n'),
   );
   const runCorrect = (): Promise<WrittenRun | undefined> =>
-    runAndPrint({ ...base, progressLimit: PROGRESS_LIMIT }, watch);
+    runAndPrint({ ...shared, progressLimit: PROGRESS_LIMIT }, watch);
   const correct = await runCorrect().catch((error: unknown) => {
     // Docker may answer and still be unusable: the image may be missing, or the ports unreachable.
     if (!mayFallBack || !(error instanceof HarnessError) || watch.signal.aborted) throw error;
-    base = { ...asked, runtime: 'process' };
-    print(`Not running on ${asked.runtime}: ${error.message}\nRunning on process instead.\n`);
+    shared = { ...requested, runtime: 'process' };
+    print(`Not running on ${requested.runtime}: ${error.message}\nRunning on process instead.\n`);
     return runCorrect();
   });
   if (correct === undefined) return EXIT.unknown;
   const passed = correct.record.results.valid === true;
   if (!passed) print('\nThe correct Raft should have passed. Please report this, with the run directory.');
   const mistake = (await findTestbed(TARGET)).target.variants?.[VARIANT]?.mistake;
-  print(['', `Test 2 of 2: a Raft with a deliberate bug: ${mistake}`, ...HOW_IT_SHOWS, ''].join('\n'));
+  print(['', `Test 2 of 2: a Raft with a deliberate bug: ${mistake}`, ...BUG_EXPLANATION, ''].join('\n'));
   const broken = await runAndPrint(
-    { ...base, variant: VARIANT, timeLimit: BROKEN_LIMIT, failFast: true },
+    { ...shared, variant: VARIANT, timeLimit: BROKEN_LIMIT, failFast: true },
     watch,
   );
   if (broken === undefined) return EXIT.unknown;
@@ -137,9 +134,12 @@ async function runAndPrint(options: DemoOptions, watch: Watch): Promise<WrittenR
   // Stopping early is the demo's choice, so the output and the report do not mention the flag.
   const { command, invocation } = planTest(subject, { ...options, failFast: undefined });
   const [seed] = listSeeds(undefined, 1);
-  const run = await runOnce({ ...test, command, invocation }, seed, { store }, watch).finally(() =>
-    watch.observer.end(),
-  );
+  const run = await runOnce(
+    { ...test, command, invocation },
+    seed,
+    { store, shrinkTime: 'default' },
+    watch,
+  ).finally(() => watch.observer.end());
   print(terminalSummary(run.record, summaryOptions(run.directory, options.verbose)));
   return watch.signal.aborted ? undefined : run;
 }

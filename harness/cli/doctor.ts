@@ -50,7 +50,9 @@ async function install({ install: config, docker = false, vm = false }: DoctorOp
   // Loading the planner would slow down every other use of the command.
   const { installForSuite, installForVm } = await import('../tasks/install.ts');
   const { hasConfig } = await import('../suite/config-shape.ts');
-  if (vm || (config === true && !docker && !hasConfig())) return [await installForVm(say)];
+  // `config` is true if the flag has no value. Without a suite, the VM is the only thing to install.
+  const hasNoSuite = config === true && !docker && !hasConfig();
+  if (vm || hasNoSuite) return [await installForVm(say)];
   return installForSuite({ config: config === true ? undefined : config, docker }, say);
 }
 

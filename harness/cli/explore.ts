@@ -1,8 +1,4 @@
-/**
- * `splitbrain explore`: simulates a target many times on all cores, each time with other settings and faults, until a
- * run fails. Then it looks for the smallest run that fails in the same way. On real clusters it makes one run
- * at a time.
- */
+/** `splitbrain explore`: runs a target many times with random settings and faults, and shrinks the runs that fail. */
 import { Command } from 'commander';
 import { explorationSummary } from '../../reports/index.ts';
 import { annotate } from '../tasks/common/annotations.ts';
@@ -118,10 +114,7 @@ export function exploreCommand(): Command {
     .action(explore);
 }
 
-async function explore(
-  target: string,
-  options: ExploreOptions & RunsOptions & { verbose?: boolean },
-): Promise<void> {
+async function explore(target: string, options: ExploreOptions & RunsOptions): Promise<void> {
   const { json, shard } = options;
   // To the planner, a number of runs is the range of seeds from 1 to that number.
   const range = options.runs === undefined ? {} : { seeds: String(parseRuns(options)) };
@@ -130,13 +123,14 @@ async function explore(
     { json, brief: !options.verbose, runtime: prepared.runtime, interruption: 'stopping' },
     async (watch) => {
       const { report, harnessFailed } = await runSearch(prepared, watch);
+      const failures = report.findings?.flatMap(({ example }) => example ?? []) ?? report.found;
       // The failures of a shard are annotated when the shards are merged.
       if (shard === undefined)
         annotate(
-          (report.findings?.flatMap(({ example }) => example ?? []) ?? report.found).map((one) => ({
-            ...one,
-            title: one.kind,
-            sentence: one.sentence ?? one.summary,
+          failures.map((failure) => ({
+            ...failure,
+            title: failure.kind,
+            sentence: failure.sentence ?? failure.summary,
           })),
         );
       watch.observer.end();

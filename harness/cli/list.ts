@@ -25,12 +25,12 @@ function renderJson(sections: readonly Section[]): string {
 }
 
 /** Shows all items with this name, and their operations. Throws a UsageError if there is none. */
-function renderNamed(name: string, all: readonly Section[]): string {
-  const named = all.flatMap(({ option, entries }) =>
+function renderNamed(name: string, sections: readonly Section[]): string {
+  const named = sections.flatMap(({ option, entries }) =>
     entries.filter((entry) => entry.name === name).map((entry) => ({ ...entry, option })),
   );
   if (named.length === 0) {
-    const names = all.flatMap(({ entries }) => entries.map((entry) => entry.name));
+    const names = sections.flatMap(({ entries }) => entries.map((entry) => entry.name));
     throw new UsageError(
       `no target, workload, fault, runtime, model or report is named "${name}"${didYouMean(name, names)}; ` +
         '`splitbrain list` shows all names',

@@ -29,7 +29,7 @@ Examples:
   splitbrain init --ci github                           create an example target, a configuration and a CI workflow
   splitbrain doctor                                     check that this machine has what splitbrain needs`;
 
-/** How long a finished command waits for abandoned work. */
+/** How long a finished command waits for pending timers and requests before it exits anyway. */
 const ABANDONED_MS = 1000;
 
 /** Their standard output is data that must arrive unchanged: a user's file, a job's result, or the files of a store. */
@@ -95,7 +95,7 @@ export async function main(argv: readonly string[]): Promise<void> {
 }
 
 function hideSecretsInOutput(command: string): void {
-  // A check stores no run on whose placeholders its processes must agree.
+  // Processes share this key so that they give a secret the same placeholder in a stored run. A check stores none.
   if (command !== 'check') shareDigestKey();
   learnVariables(process.env);
   hideInStream(process.stderr);
@@ -104,7 +104,7 @@ function hideSecretsInOutput(command: string): void {
 
 /**
  * An uncaught error ends the command as a failure of the harness. Node.js would exit with 1, which means here that a
- * system broke a promise. If the reader of the output closes it early (`| head`), the run goes on and its exit code
+ * test has failed. If the reader of the output closes it early (`| head`), the run goes on and its exit code
  * stands.
  */
 function handleProcessErrors(): void {

@@ -10,17 +10,18 @@ const require = module.createRequire(import.meta.url);
 const NODE_MIN = Number(require('../../package.json').engines.node.replace('>=', ''));
 
 /** Whether the bundle of build.js can run these arguments: a check whose model and checker have plain names. */
-function isBundled(words) {
+function canUseBundle(words) {
+  // Splits `--model=x` into two words. A value with other characters than a plain name is the path of a user's module.
   const parts = words.flatMap((word) => word.split(/(?<=^--(?:model|checker))=/));
   const isModule = (part, at) => ['--model', '--checker'].includes(parts[at - 1]) && !/^[\w-]+$/.test(part);
   return parts[0] === 'check' && !parts.some(isModule);
 }
 
-async function commandLine() {
+async function loadCommandLine() {
   const isCheckout = require('node:fs').existsSync(new URL('./main.ts', import.meta.url));
   const load = (path) => import(isCheckout ? `../${path}.ts` : `../../dist/harness/${path}.js`);
   const words = process.argv.slice(2);
-  if (!isCheckout && isBundled(words)) return (await load('cli/bundled')).bundledCommandLine(words);
+  if (!isCheckout && canUseBundle(words)) return (await load('cli/bundled')).bundledCommandLine(words);
   (await load('base/loading/own-imports')).shortenOwnImports();
   return load('cli/main');
 }
@@ -37,5 +38,5 @@ if (Number.parseInt(process.versions.node) < NODE_MIN) {
 // through the environment.
 const { directory } = module.enableCompileCache();
 if (directory !== undefined) process.env.NODE_COMPILE_CACHE ??= directory;
-const { main } = await commandLine();
+const { main } = await loadCommandLine();
 await main(process.argv);

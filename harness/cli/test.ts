@@ -1,7 +1,4 @@
-/**
- * `splitbrain test`: runs a target under faults and says whether its claims hold. plan/test.ts turns the options into
- * a plan, and tasks/test/run.ts makes the runs.
- */
+/** `splitbrain test`: runs a target under faults, and says whether its claims hold. */
 import { Command, Option } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
 import { plural, printable } from '../base/words.ts';
@@ -17,7 +14,7 @@ import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { adaptToSuite } from '../tasks/common/suite-run.ts';
 import { summaryOptions } from '../tasks/common/terminal.ts';
 import { mergeResults } from '../tasks/test/merge-results.ts';
-import { type Series, findUnreached, runSeries } from '../tasks/test/run.ts';
+import { type Series, type ShrinkTime, findUnreachedAssertions, runSeries } from '../tasks/test/run.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print, printError } from './common/print.ts';
@@ -84,12 +81,12 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
   const { runsMin = 1 } = test;
   const wantedRuns = parseRuns(options) ?? 1;
   const count = Math.max(wantedRuns, runsMin);
-  const printer = createPrinter(runsMin, options);
+  const printer = createRunPrinter(runsMin, options);
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', test);
   const settings = {
     seeds: listSeeds(test.values.seed, count),
     store: prepareOutDirectory(options.out),
-    shrinkMs: typeof shrink === 'string' ? duration('--shrink', shrink) : shrink,
+    shrinkTime: parseShrinkTime(shrink),
     failFast: options.failFast === true,
     wantedRuns,
     onRun: printer.add,
@@ -101,20 +98,25 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
     if (error) printError(error);
     // A single run is not expected to reach every rare state.
     if (verbose && !json && verdicts.includes(true) && !watch.signal.aborted)
-      printUnreached(await findUnreached(test, series));
+      printUnreached(await findUnreachedAssertions(test, series));
     if (!json && count > 1) printTotal(verdicts, count);
     process.exitCode = toExitCode(verdicts, harnessFailed, watch.signal);
   });
 }
 
+function parseShrinkTime(option: TestOptions['shrink']): ShrinkTime {
+  if (option === undefined) return 'default';
+  return option === false ? 'off' : duration('--shrink', option);
+}
+
 /** If the claims need several runs, only failures are printed at once. The other runs get one summary at the end. */
-function createPrinter(
+function createRunPrinter(
   runsMin: number,
   options: TestOptions,
 ): { add: (run: WrittenRun) => void; end: (series: Series) => void } {
   const heldResults: RunResults[] = [];
   // Only one whole record is kept: the first unknown run, or else the first run.
-  let shown: WrittenRun | undefined;
+  let representative: WrittenRun | undefined;
   return {
     add(run) {
       const { results } = run.record;
@@ -123,18 +125,20 @@ function createPrinter(
         return;
       }
       heldResults.push(results);
-      if (shown === undefined || (shown.record.results.valid === true && results.valid !== true)) shown = run;
+      const isFirstUnknown = representative?.record.results.valid === true && results.valid !== true;
+      if (representative === undefined || isFirstUnknown) representative = run;
     },
     end({ verdicts, harnessFailed }) {
-      if (shown === undefined || verdicts.includes(false)) return;
-      const { record } = shown;
+      if (representative === undefined || verdicts.includes(false)) return;
+      const { record } = representative;
+      // A merged pass would be wrong if some of the runs that the claims need are missing.
       const isIncomplete = harnessFailed || verdicts.length < runsMin;
       if (isIncomplete && record.results.valid === true) return;
       const results = mergeResults(record.plan, [
         record.results,
-        ...heldResults.filter((one) => one !== record.results),
+        ...heldResults.filter((held) => held !== record.results),
       ]);
-      printRun({ ...shown, record: { ...record, results } }, options);
+      printRun({ ...representative, record: { ...record, results } }, options);
     },
   };
 }

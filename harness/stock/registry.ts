@@ -44,16 +44,16 @@ export interface RuntimeChoice {
 
 /**
  * The runtime for this target. For an external system, it has only the abilities that the system supports too.
- * `usual` is the default for a node program. An external system has its own.
+ * `defaultRuntime` is the default for a node program. An external system has its own.
  */
 export async function resolveRuntime(
   target: Target,
   targetModule: string,
   { runtime, variant = '' }: RuntimeChoice,
-  usual = dockerRuntime.name,
+  defaultRuntime = dockerRuntime.name,
 ): Promise<Runtime> {
   const system = findSystem(target, variant);
-  if (system === undefined) return findRuntime(runtime ?? usual);
+  if (system === undefined) return findRuntime(runtime ?? defaultRuntime);
   assertHasProgram(target, variant);
   return runtimeOfSystem(withBarrier(system, targetModule), targetModule, runtime, variant);
 }

@@ -40,9 +40,10 @@ export async function loadStoredTestbed(stored: StoredRun, runtime = stored.runt
     throw new UsageError(`${stored.file}: target: ${error.message}`, { cause: error });
   });
   assertTargetMatches(stored, testbed);
-  // The run restores them itself. But an error now starts no cluster, and leaves `store/latest` as it is.
+  // The result is unused: the run restores the secrets again. But if one is missing, failing now starts no cluster and
+  // leaves `store/latest` as it is.
   restoreSecrets(stored.scenario.operations, false);
-  // Only now, because the target may have loaded a `.env` file.
+  // This follows the loading of the target, which may have read a `.env` file.
   const changedVariables = findChangedVariables(stored.scenario.environment);
   return { ...withSimulator(testbed, runtime), changedVariables };
 }

@@ -75,8 +75,8 @@ export function diagnoseSimulatedServers(simulator?: Finding): Finding {
       return messageOf(error);
     }
   });
-  const broken = simulator?.status === 'limited' ? 'the simulator fails its self-test' : [];
-  const obstacles = [broken, findTurnsObstacle() ?? [], missing].flat();
+  const selfTest = simulator?.status === 'limited' ? 'the simulator fails its self-test' : undefined;
+  const obstacles = [selfTest, findTurnsObstacle(), ...missing].filter((obstacle) => obstacle !== undefined);
   return diagnoseFeature('Databases', obstacles.length === 0 ? undefined : obstacles.join('; '), {
     works: 'PostgreSQL and Redis can be simulated',
     cost: 'applications with such a database cannot run with --runtime sim; other runs start a missing one in Docker',
@@ -131,16 +131,16 @@ export async function diagnoseDisk(paths: readonly string[], gibMin = DISK_MIN_G
     status: 'missing',
     cost: 'the base image cannot be built, and histories may be truncated',
   } as const;
-  const places = await Promise.all(paths.map(freeSpace)).catch(messageOf);
+  const places = await Promise.all(paths.map(measureFreeSpace)).catch(messageOf);
   if (typeof places === 'string')
     return {
       ...missing,
       detail: places,
       remedy: 'create the directory, or set TMPDIR to an existing directory',
     };
-  const least = places.reduce((a, b) => (b.gibFree < a.gibFree ? b : a));
-  const detail = `${least.gibFree.toFixed(1)} GiB free in ${least.path}`;
-  if (least.gibFree >= gibMin) return { name: 'Disk', status: 'ok', detail };
+  const fullest = places.reduce((a, b) => (b.gibFree < a.gibFree ? b : a));
+  const detail = `${fullest.gibFree.toFixed(1)} GiB free in ${fullest.path}`;
+  if (fullest.gibFree >= gibMin) return { name: 'Disk', status: 'ok', detail };
   return {
     ...missing,
     detail,
@@ -148,7 +148,7 @@ export async function diagnoseDisk(paths: readonly string[], gibMin = DISK_MIN_G
   };
 }
 
-async function freeSpace(path: string): Promise<{ path: string; gibFree: number }> {
+async function measureFreeSpace(path: string): Promise<{ path: string; gibFree: number }> {
   const { bavail, bsize } = await statfs(path);
   return { path, gibFree: (bavail * bsize) / GIB };
 }

@@ -41,8 +41,8 @@ interface Obstacle {
   readonly packages: readonly Package[];
 }
 
-/** What decides the needs of an entry or a regression. */
-interface Use {
+/** A target as a suite entry or a regression runs it. */
+interface TargetUse {
   readonly target: string;
   readonly param?: string | undefined;
   readonly variant?: string | undefined;
@@ -61,9 +61,8 @@ const COMPILER: Need = {
 };
 
 /**
- * Returns the state of each need afterwards. A need is only reported if apt has another version, or would remove a
- * package for it: a container may serve, or the test may belong to another profile.
- * Rejects if it cannot.
+ * Returns a finding for each need. If apt offers only another version, or would have to remove a package, the need is
+ * reported and not installed: a container may satisfy it, or the test may belong to another profile.
  */
 export async function installForSuite(
   { config, docker }: { config: string | undefined; docker: boolean },
@@ -78,7 +77,7 @@ export async function installForSuite(
     const obstacle = findObstacle();
     if (obstacle === undefined) return { name, status: 'ok', detail: 'installed' };
     const refusal = refusals.find(({ wanted }) =>
-      obstacle.packages.some((own) => isDeepStrictEqual(own, wanted)),
+      obstacle.packages.some((needed) => isDeepStrictEqual(needed, wanted)),
     );
     return { name, status: 'limited', detail: refusal?.reason ?? obstacle.message, ...defined({ remedy }) };
   });
@@ -95,7 +94,7 @@ export async function installForVm(progress: (line: string) => void): Promise<Fi
   return finding;
 }
 
-async function usesContainers(uses: readonly Use[]): Promise<boolean> {
+async function usesContainers(uses: readonly TargetUse[]): Promise<boolean> {
   for (const use of uses.filter(({ runtime }) => !isSimulator(runtime ?? ''))) {
     // A database that could not be installed runs in a container, also for races inside tests.
     const lacksDatabase = (await listNeeds(use)).some((need) => need.findObstacle() !== undefined);
@@ -107,7 +106,7 @@ async function usesContainers(uses: readonly Use[]): Promise<boolean> {
   return false;
 }
 
-/** Otherwise, the first run would build the base image out of the suite's budget. */
+/** Builds the base image now, so that the first run does not spend the budget of the suite on it. */
 async function provideContainers(progress: (line: string) => void): Promise<Finding> {
   const name = 'Containers';
   const problems = await fix(progress);
@@ -120,8 +119,8 @@ function removeDuplicates<T>(values: readonly T[]): T[] {
 }
 
 /** The entries of all profiles, since one image serves them all, and the regressions. */
-function listUses(source: SuiteSource): Use[] {
-  const uses: Use[] = source.config.tests
+function listUses(source: SuiteSource): TargetUse[] {
+  const uses: TargetUse[] = source.config.tests
     .flatMap((test) => entriesOf(test))
     .map((entry) => ({ ...entry, target: resolveTarget(source.home, entry.target) }));
   const directory = regressionsDirectory(source);
@@ -132,7 +131,7 @@ function listUses(source: SuiteSource): Use[] {
   return uses;
 }
 
-async function listNeeds({ target, param, variant, runtime }: Use): Promise<Need[]> {
+async function listNeeds({ target, param, variant, runtime }: TargetUse): Promise<Need[]> {
   if (runtime === 'docker' || runtime === VM) return [];
   let system;
   try {

@@ -20,7 +20,7 @@ import {
 } from '../../base/loading/facades.ts';
 import { type Chunk, listReachable, partition } from './partition.ts';
 
-/** All paths start at dist/. */
+/** All paths are relative to dist/. */
 interface Module {
   readonly source: string;
   readonly imports: readonly string[];
@@ -34,13 +34,18 @@ type Modules = Readonly<Record<string, Module>>;
 const DIST = fileURLToPath(new URL('../../../', import.meta.url));
 const MAIN = 'harness/cli/main.js';
 const COMMANDS = 'harness/cli/commands.js';
-/** Loaded by URL, so no import leads to them. */
-const BY_URL = ['harness/index.js', 'checkers/index.js', 'checkers/standard/index.js', 'nemesis/index.js'];
+/** No import leads to these modules, so they must be named as roots. */
+const LOADED_BY_URL = [
+  'harness/index.js',
+  'checkers/index.js',
+  'checkers/standard/index.js',
+  'nemesis/index.js',
+];
 /** The simulator replaces classes and functions of Node.js by those in here, and programs see their names. */
 const BUILTINS = 'harness/simulator/builtins';
 /**
- * The folder of a stack frame tells whose code it is, so code stays in its folder. Targets are not bundled, because
- * coverage and the debugger work on their files.
+ * splitbrain tells from the folder of a stack frame whose code it is, so a chunk stays in the folder of its modules.
+ * Targets are not bundled, because coverage and the debugger work on their files.
  */
 const FOLDERS = [BUILTINS, 'harness', 'checkers', 'nemesis', 'reports'];
 /** Such a module compares its own file with stack frames, or with the importer that Node.js reports. */
@@ -92,10 +97,10 @@ async function readModules(): Promise<Modules> {
 
 function listExports(modules: Modules, path: string): string[] {
   const { source, exports } = modules[path];
-  const starred = [...source.matchAll(/^export \* from ['"](.*)['"]/gm)].flatMap(([, from]) =>
+  const reexported = [...source.matchAll(/^export \* from ['"](.*)['"]/gm)].flatMap(([, from]) =>
     listExports(modules, join(dirname(path), from)),
   );
-  return [...new Set([...exports, ...starred.filter((name) => name !== 'default')])];
+  return [...new Set([...exports, ...reexported.filter((name) => name !== 'default')])];
 }
 
 function planChunks(modules: Modules): Chunk[] {
@@ -104,13 +109,13 @@ function planChunks(modules: Modules): Chunk[] {
     /^shortenOwnImports\(\);/m.test(modules[path].source),
   );
   // These are loaded before there are facades. In a chunk, they would get a second instance.
-  const early = listReachable(graph, workers);
+  const loadedBeforeFacades = listReachable(graph, workers);
   const roots = [
-    ...[MAIN, ...modules[COMMANDS].dynamicImports, ...BY_URL].map((path) => [path]),
+    ...[MAIN, ...modules[COMMANDS].dynamicImports, ...LOADED_BY_URL].map((path) => [path]),
     ...workers.map((worker) => modules[worker].dynamicImports),
   ];
   const isBundled = (path: string): boolean =>
-    path in modules && !early.has(path) && !NEEDS_OWN_FILE.test(modules[path].source);
+    path in modules && !loadedBeforeFacades.has(path) && !NEEDS_OWN_FILE.test(modules[path].source);
   return partition(graph, roots, (path) =>
     isBundled(path) ? FOLDERS.find((folder) => path.startsWith(`${folder}/`)) : undefined,
   );

@@ -1,8 +1,8 @@
 /**
- * Decides which modules share a chunk. Modules do if the same roots import them, so a root loads no module that it
- * would not load anyway. esbuild's own splitting cannot keep every module importable, nor leave some of them out.
+ * Decides which modules share a chunk. A *root* is a set of modules that are loaded together, such as a command.
+ * Modules share a chunk if the same roots reach them, so no root loads a module that it does not need. esbuild's own
+ * splitting can neither keep every module importable nor leave some out.
  */
-import { getOrInsert } from '../../base/collections.ts';
 
 /** The static imports of each module. They have no cycles. */
 export type Graph = ReadonlyMap<string, readonly string[]>;
@@ -30,15 +30,21 @@ export function partition(
   roots: readonly (readonly string[])[],
   findFolder: (module: string) => string | undefined,
 ): Chunk[] {
-  const users = new Map<string, string>();
+  // The indices of the roots are joined to a string, so that two sets of roots can be compared.
+  const rootsByModule = new Map<string, string>();
   for (const [index, root] of roots.entries())
-    for (const module of listReachable(graph, root)) users.set(module, `${users.get(module) ?? ''} ${index}`);
+    for (const module of listReachable(graph, root))
+      rootsByModule.set(module, `${rootsByModule.get(module) ?? ''} ${index}`);
 
-  // An import leads to the same users or to more. So only a detour through another folder could close a cycle.
+  // An imported module is reached by the same roots as its importer, or by more. So a cycle between chunks can only
+  // arise among modules with the same roots, when imports leave a folder and return to it. A module's level counts such
+  // changes of folder, and modules of different levels get different chunks.
   const levels = new Map<string, number>();
   const findLevel = (module: string): number =>
-    getOrInsert(levels, module, () => {
-      const peers = (graph.get(module) ?? []).filter((other) => users.get(other) === users.get(module));
+    levels.getOrInsertComputed(module, () => {
+      const peers = (graph.get(module) ?? []).filter(
+        (other) => rootsByModule.get(other) === rootsByModule.get(module),
+      );
       return Math.max(
         0,
         ...peers.map((peer) => findLevel(peer) + Number(findFolder(peer) !== findFolder(module))),
@@ -46,11 +52,11 @@ export function partition(
     });
 
   const chunks = new Map<string, Chunk>();
-  for (const [module, used] of users) {
+  for (const [module, rootIds] of rootsByModule) {
     const folder = findFolder(module);
     if (folder === undefined) continue;
-    const key = [used, folder, findLevel(module)].join();
-    getOrInsert(chunks, key, () => ({ folder, modules: [] })).modules.push(module);
+    const key = [rootIds, folder, findLevel(module)].join();
+    chunks.getOrInsert(key, { folder, modules: [] }).modules.push(module);
   }
   return [...chunks.values()];
 }

@@ -1,10 +1,4 @@
-/**
- * `splitbrain check`: checks recorded histories, which may come from any tool.
- *
- * To follow a check from here: files.ts finds the histories, and jobs.ts checks them in this thread or in others. For
- * each history, source.ts decides how to read the file, properties.ts runs the requested check, and output.ts prints
- * the result.
- */
+/** `splitbrain check`: checks recorded histories, which may come from any tool. The work is in tasks/check. */
 import { Command, Option } from 'commander';
 import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
 import { algorithms } from '../../../checkers/linearizable/search.ts';
@@ -208,50 +202,49 @@ export function checkCommand(): Command {
     .action(check);
 }
 
-async function check(paths: readonly string[], given: CheckArguments): Promise<void> {
-  const options = parseCheckOptions(given);
+async function check(paths: readonly string[], flags: CheckArguments): Promise<void> {
+  const options = parseCheckOptions(flags);
   const { jobs, skipped } = await planJobs(paths, options);
   if (skipped > 0)
     process.stderr.write(`splitbrain: ${formatFileCount(skipped)} skipped (not in a known history format)\n`);
-  const isJson = given.json === true;
-  const isOne = jobs.length === 1;
-  const all: FileVerdict[] = [];
+  const isJson = flags.json === true;
+  const isSingleFile = jobs.length === 1;
+  const style = { isJson, isSingleFile, witness: flags.witness === true, verbose: flags.verbose === true };
+  const verdicts: FileVerdict[] = [];
   const adjectives = new Set<string>();
   // A reader such as `head` may close the output early. The command must then not exit with success.
   process.stdout.once('error', () => exitNow(EXIT.harness));
   const progress = new CheckProgress(jobs.length, options.timeoutMs);
   let timedOut = 0;
   const onOutcome = (outcome: CheckOutcome): void => {
-    if (outcome.kind === 'error' && isOne) throw new UsageError(outcome.message);
+    if (outcome.kind === 'error' && isSingleFile) throw new UsageError(outcome.message);
     progress.clear();
     if (outcome.kind === 'history') adjectives.add(getAdjective(outcome.checked));
-    const verdict = print(outcome, {
-      isJson,
-      isOne,
-      witness: given.witness === true,
-      verbose: given.verbose === true,
-    });
-    all.push(verdict);
+    const verdict = printOutcome(outcome, style);
+    verdicts.push(verdict);
     if (options.report !== undefined) printReportPath(outcome, isJson);
-    // Each kind of check has its reason in another field.
+    // Each kind of check reports a timeout in a different field, so the whole outcome is searched.
     if (verdict.valid === 'unknown' && mentionsTimeout(JSON.stringify(outcome))) timedOut++;
   };
   // With several files, each gets one line, which has no room for an explanation.
-  const explain = isOne || isJson;
+  const explain = isSingleFile || isJson;
   try {
-    await runJobs(jobs, { options: { ...options, explain, isOneOfSeveral: !isOne }, progress, onOutcome });
+    await runJobs(jobs, {
+      options: { ...options, explain, isOneOfSeveral: !isSingleFile },
+      progress,
+      onOutcome,
+    });
   } finally {
     progress.end();
   }
-  if (!isOne && !isJson)
-    process.stdout.write(
-      `${printableLines(formatTotals(all, adjectives.size > 1 ? 'passed' : [...adjectives].at(0)))}\n`,
-    );
+  const adjective = adjectives.size > 1 ? 'passed' : [...adjectives].at(0);
+  if (!isSingleFile && !isJson)
+    process.stdout.write(`${printableLines(formatTotals(verdicts, adjective))}\n`);
   if (timedOut > 0 && !isJson)
     process.stderr.write(
-      `splitbrain: the check timed out${isOne ? '' : ` for ${formatFileCount(timedOut)}`}. ${MORE_TIME.check}\n`,
+      `splitbrain: the check timed out${isSingleFile ? '' : ` for ${formatFileCount(timedOut)}`}. ${MORE_TIME.check}\n`,
     );
-  process.exitCode = chooseExitCode(all);
+  process.exitCode = chooseExitCode(verdicts);
 }
 
 function printReportPath(outcome: CheckOutcome, isJson: boolean): void {
@@ -264,14 +257,14 @@ function printReportPath(outcome: CheckOutcome, isJson: boolean): void {
 /** How to print an outcome. `witness`: the user asked for an order of the operations. */
 interface Style {
   readonly isJson: boolean;
-  readonly isOne: boolean;
+  readonly isSingleFile: boolean;
   readonly witness: boolean;
   readonly verbose: boolean;
 }
 
-function print(outcome: CheckOutcome, { isJson, isOne, witness, verbose }: Style): FileVerdict {
+function printOutcome(outcome: CheckOutcome, { isJson, isSingleFile, witness, verbose }: Style): FileVerdict {
   // Programs parse the one-line results of several files, so these are never wrapped.
-  const width = (isOne ? knownWidth() : undefined) ?? Infinity;
+  const width = (isSingleFile ? knownWidth() : undefined) ?? Infinity;
   const write = (value: unknown, text: () => string): void =>
     void process.stdout.write(`${isJson ? JSON.stringify(value) : fold(text(), width)}\n`);
   if (outcome.kind === 'error') {
@@ -282,25 +275,25 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness, verbose }: Style
   }
   if (outcome.kind === 'ended') {
     const { path, summary } = outcome;
-    write({ path, valid: 'unknown', summary }, () => formatEnded(path, summary, isOne));
+    write({ path, valid: 'unknown', summary }, () => formatEnded(path, summary, isSingleFile));
     return { path, valid: 'unknown' };
   }
   if (outcome.kind === 'run') {
     const { rechecked, text } = outcome;
-    write(rechecked, () => (isOne ? text : formatRunBrief(rechecked)));
+    write(rechecked, () => (isSingleFile ? text : formatRunBrief(rechecked)));
     return { path: rechecked.directory, valid: rechecked.valid };
   }
   const { checked, report } = outcome;
   write({ ...checked, report }, () =>
-    isOne ? formatDetails(checked, witness, verbose) : formatBrief(checked),
+    isSingleFile ? formatDetails(checked, witness, verbose) : formatBrief(checked),
   );
   return { path: checked.path, valid: checked.valid };
 }
 
 /** A violation outranks everything else. A file that could not be read must not count as success. */
-function chooseExitCode(all: readonly FileVerdict[]): number {
-  const validity = worst(all.flatMap(({ valid }) => valid ?? []));
+function chooseExitCode(verdicts: readonly FileVerdict[]): number {
+  const validity = worst(verdicts.flatMap(({ valid }) => valid ?? []));
   if (validity === false) return EXIT.invalid;
-  if (all.some(({ valid }) => valid === undefined)) return EXIT.usage;
+  if (verdicts.some(({ valid }) => valid === undefined)) return EXIT.usage;
   return validity === true ? EXIT.valid : EXIT.unknown;
 }

@@ -2,7 +2,7 @@
  * The names that elle-cli has for `--model`. Most of them are checkers or kinds of transactions here. A name that is
  * also one of our models, such as `counter`, keeps the meaning that it has here.
  */
-import { LISTS } from '../../tasks/check/properties.ts';
+import { LIST_APPEND } from '../../tasks/check/properties.ts';
 import type { CheckOptions } from '../../tasks/check/property.ts';
 
 type Meaning = Pick<CheckOptions, 'checker' | 'model' | 'unordered'>;
@@ -28,7 +28,7 @@ export function translateElleModel(
   { hasInit, isIsolation }: { readonly hasInit: boolean; readonly isIsolation: boolean },
 ): Meaning {
   const name = model.replace(LIBRARY, '');
-  if (name === LISTS && isIsolation) return {};
+  if (name === LIST_APPEND && isIsolation) return {};
   // Our model of a bank cannot run without the first balances.
   if (name === 'bank' && !hasInit) return { checker: 'bank' };
   const known = [model, name].find((each) => Object.hasOwn(MEANINGS, each));

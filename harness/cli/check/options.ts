@@ -128,15 +128,18 @@ function parseProperty(
   given: CheckArguments,
 ): Pick<CheckOptions, 'anomalies' | 'assume' | 'consistency' | 'levels'> {
   const { consistency, anomalies } = given;
-  const about = defined({ assume: parseAssumptions(given), anomalies: ifGiven(anomalies, parseAnomalies) });
-  if (consistency === undefined) return about;
+  const transactionOptions = defined({
+    assume: parseAssumptions(given),
+    anomalies: ifGiven(anomalies, parseAnomalies),
+  });
+  if (consistency === undefined) return transactionOptions;
   if (anomalies !== undefined) {
     throw new UsageError('--anomalies cannot be combined with --consistency; remove one of them');
   }
   const model = consistencies.find((name) => name === consistency);
   return model === undefined
-    ? { ...about, levels: parseLevels(consistency) }
-    : { ...about, consistency: model };
+    ? { ...transactionOptions, levels: parseLevels(consistency) }
+    : { ...transactionOptions, consistency: model };
 }
 
 const splitNames = (text: string): string[] => text.split(',').map((name) => name.trim());
@@ -200,8 +203,8 @@ function rejectIneffectiveOptions(given: CheckArguments, propertyName: PropertyN
     const other = consistency === undefined ? '--model' : '--consistency';
     throw new UsageError(`--checker ${checker} cannot be combined with ${other}; remove one of them`);
   }
-  const special = Object.values(PROPERTIES).flatMap(({ accepts }) => accepts);
-  for (const option of special.sort()) {
+  const specialOptions = Object.values(PROPERTIES).flatMap(({ accepts }) => accepts);
+  for (const option of specialOptions.sort()) {
     if (!isGiven(option, given) || PROPERTIES[propertyName].accepts.includes(option)) continue;
     const accepts = (name: PropertyName): boolean => PROPERTIES[name].accepts.includes(option);
     const others = [
@@ -250,7 +253,7 @@ function parseTotal(text: string): Decimal {
 }
 
 function parseMemory(text: string): number {
-  const [, amount, unit] = /^(\d+(?:\.\d+)?)\s*([kmg])i?b?$/i.exec(text.trim()) ?? ['', '0', 'k'];
+  const [, amount = '0', unit = 'k'] = /^(\d+(?:\.\d+)?)\s*([kmg])i?b?$/i.exec(text.trim()) ?? [];
   const bytes = Number(amount) * 1024 ** (1 + 'kmg'.indexOf(unit.toLowerCase()));
   if (bytes >= 1) return Math.round(bytes);
   throw new UsageError(`--memory: "${text}" is not a size; expected for example 512MB or 2GB`);

@@ -12,12 +12,11 @@ import { formatFileCount } from '../../tasks/check/files.ts';
 import { getAdjective, getProperty, type Checked } from '../../tasks/check/properties.ts';
 
 const RUN_LABELS = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
-const BAD_LABELS = { true: '', false: 'failed  ', unknown: 'unknown ', unread: 'not read' } as const;
-/** Lines that surely fit on a screen. */
-const SCREEN = 20;
-const BAD_NAMED = 8;
-/** Text from a file must not steer the terminal. */
-const CONTROL = /[^ -~\u00a0-\uffff]/g;
+const NOT_PASSED_LABELS = { true: '', false: 'failed  ', unknown: 'unknown ', unread: 'not read' } as const;
+const SCREEN_LINES = 20;
+const NOT_PASSED_NAMED = 8;
+/** Control characters from a file must not reach the terminal. */
+const CONTROL_CHARACTERS = /[^ -~\u00a0-\uffff]/g;
 
 function formatVerdict(adjective: string, valid: Validity): string {
   if (valid === 'unknown') return valid;
@@ -39,7 +38,7 @@ function describeResult(checked: Checked, witness: boolean): Description {
 }
 
 /** The evidence for a pass: `Checked: 12 reads. Skipped: ping (3).` Empty for other verdicts. */
-function examinedLines({ valid, examined }: Checked): readonly string[] {
+function formatExamined({ valid, examined }: Checked): readonly string[] {
   if (valid !== true || examined === undefined) return [];
   const { leftOut = [] } = examined;
   return [
@@ -53,13 +52,14 @@ const displayPath = (path: string): string => (path === STANDARD_INPUT ? 'standa
 export function formatDetails(checked: Checked, witness = false, verbose = true): string {
   const { valid, notes } = checked;
   const description = describeResult(checked, witness);
+  const shortProof = verbose ? undefined : description.proof;
   return [
     `${displayPath(checked.path)}: ${formatVerdict(getAdjective(checked), valid)}`,
     `  ${description.summary}`,
     `  ${description.measured}`,
-    ...examinedLines(checked).map((line) => `  ${line}`),
+    ...formatExamined(checked).map((line) => `  ${line}`),
     ...notes.map((note) => `  Note: ${note}`),
-    ...((verbose ? undefined : description.proof) ?? description.evidence()),
+    ...(shortProof ?? description.evidence()),
   ].join('\n');
 }
 
@@ -68,24 +68,24 @@ export function formatBrief(checked: Checked): string {
   const { path, valid } = checked;
   const adjective = getAdjective(checked);
   const rule = checked.workload === undefined ? [] : [`Rule: Maelstrom's ${checked.workload}.`];
-  const what = [describeResult(checked, false).brief, ...examinedLines(checked), ...rule].join('  ');
-  return line(formatVerdict(adjective, valid), path, what, adjective);
+  const what = [describeResult(checked, false).brief, ...formatExamined(checked), ...rule].join('  ');
+  return formatRow(formatVerdict(adjective, valid), path, what, adjective);
 }
 
 /** The line for one run, when several files are checked. */
 export function formatRunBrief({ directory, valid, checks }: Rechecked): string {
-  const wrong = checks.filter((check) => check.valid !== true).map(({ checker }) => checker);
-  const what = wrong.length === 0 ? `${checks.length} checkers` : wrong.join(', ');
-  return line(RUN_LABELS[`${valid}`], directory, `(${what})`);
+  const notPassed = checks.filter((check) => check.valid !== true).map(({ checker }) => checker);
+  const what = notPassed.length === 0 ? `${checks.length} checkers` : notPassed.join(', ');
+  return formatRow(RUN_LABELS[`${valid}`], directory, `(${what})`);
 }
 
 /** A check that ended without a result. `isOne`: no other file is checked. */
-export function formatEnded(path: string, summary: string, isOne: boolean): string {
-  return isOne ? `${displayPath(path)}: unknown\n  ${summary}` : line('unknown', path, summary);
+export function formatEnded(path: string, summary: string, isSingleFile: boolean): string {
+  return isSingleFile ? `${displayPath(path)}: unknown\n  ${summary}` : formatRow('unknown', path, summary);
 }
 
 /** Aligns the lines of runs with those of histories that were checked for linearizability. */
-function line(word: string, path: string, what: string, adjective = 'linearizable'): string {
+function formatRow(word: string, path: string, what: string, adjective = 'linearizable'): string {
   return `${word.padEnd(formatVerdict(adjective, false).length)}  ${path}  ${what}`;
 }
 
@@ -101,22 +101,24 @@ export interface FileVerdict {
  *
  * @param adjective what a history is called that passes
  */
-export function formatTotals(all: readonly FileVerdict[], adjective = 'linearizable'): string {
-  const counted = (valid: Validity | undefined, word: string): string[] => {
-    const count = all.filter((one) => one.valid === valid).length;
+export function formatTotals(verdicts: readonly FileVerdict[], adjective = 'linearizable'): string {
+  const formatCountOf = (valid: Validity | undefined, word: string): string[] => {
+    const count = verdicts.filter((file) => file.valid === valid).length;
     return count === 0 && valid !== true ? [] : [`${count} ${word}`];
   };
   const counts = [
-    ...counted(true, adjective),
-    ...counted(false, 'failed'),
-    ...counted('unknown', 'unknown'),
-    ...counted(undefined, 'not read'),
+    ...formatCountOf(true, adjective),
+    ...formatCountOf(false, 'failed'),
+    ...formatCountOf('unknown', 'unknown'),
+    ...formatCountOf(undefined, 'not read'),
   ];
-  const bad = all.length <= SCREEN ? [] : all.filter(({ valid }) => valid !== true);
-  const more = bad.length - BAD_NAMED;
+  const listedAgain = verdicts.length <= SCREEN_LINES ? [] : verdicts.filter(({ valid }) => valid !== true);
+  const more = listedAgain.length - NOT_PASSED_NAMED;
   return [
-    `${formatFileCount(all.length)}: ${counts.join(', ')}`,
-    ...bad.slice(0, BAD_NAMED).map(({ path, valid }) => `  ${BAD_LABELS[`${valid ?? 'unread'}`]}  ${path}`),
+    `${formatFileCount(verdicts.length)}: ${counts.join(', ')}`,
+    ...listedAgain
+      .slice(0, NOT_PASSED_NAMED)
+      .map(({ path, valid }) => `  ${NOT_PASSED_LABELS[`${valid ?? 'unread'}`]}  ${path}`),
     ...(more > 0 ? [`  … and ${more} more`] : []),
   ].join('\n');
 }
@@ -131,7 +133,7 @@ export function fold(text: string, width: number): string {
   };
   return text
     .split('\n')
-    .map((line) => printable(line.replaceAll(CONTROL, ' ')))
+    .map((line) => printable(line.replaceAll(CONTROL_CHARACTERS, ' ')))
     .flatMap((line) => (line.length <= width ? [line] : pieces(line)))
     .join('\n');
 }

@@ -13,7 +13,7 @@ const SCREEN_LINES = 40;
 const SHORT_EXAMPLES_MAX = 4;
 
 /** Flags that have the same group in every command. */
-const SHARED: Readonly<Record<string, readonly string[]>> = {
+const FLAGS_BY_GROUP: Readonly<Record<string, readonly string[]>> = {
   'Search options:': ['--seeds', '--known-failure'],
   'Shrinking options:': ['--shrink', '--no-shrink', '--shrink-budget'],
   'Coverage options:': ['--coverage', '--require-sometimes'],
@@ -22,12 +22,16 @@ const SHARED: Readonly<Record<string, readonly string[]>> = {
   [OUTPUT]: ['--out', '--json', '--verbose', '--help'],
 };
 
-const rank = (heading: string): number => Number(heading === OUTPUT) - Number(heading === COMMON);
+/** Common options come first and output options last. The other groups keep their order. */
+const RANKS: Readonly<Partial<Record<string, number>>> = { [COMMON]: -1, [OUTPUT]: 1 };
+const rank = (heading: string): number => RANKS[heading] ?? 0;
 
 export function groupOptions(command: Command): void {
   if (command.options.length <= UNGROUPED_MAX) return;
   for (const option of [...command.options, ...command.createHelp().visibleOptions(command)]) {
-    const shared = Object.keys(SHARED).find((heading) => SHARED[heading].includes(option.long ?? ''));
+    const shared = Object.keys(FLAGS_BY_GROUP).find((heading) =>
+      FLAGS_BY_GROUP[heading].includes(option.long ?? ''),
+    );
     option.helpGroup(option.helpGroupHeading ?? shared ?? COMMON);
   }
   command.configureHelp({
@@ -55,6 +59,7 @@ export function shortenHelp(command: Command, path = command.name()): void {
   const printer: { outputHelp(context?: HelpContext): void } = command;
   const outputFullHelp = printer.outputHelp.bind(command);
   printer.outputHelp = (context) => {
+    // Commander adds the examples only when it prints, so the full help is captured from its output.
     const output = { ...command.configureOutput() };
     let full = '';
     command.configureOutput({ writeOut: (text) => void (full += text) });
@@ -81,15 +86,15 @@ function formatExtract(command: Command, path: string, full: string): string {
   const head = command.helpInformation().trimEnd();
   const layOut = (...middle: string[]): string => `${[head, ...middle, footer].join('\n\n')}\n`;
 
-  const findParagraph = (start: string): string[] =>
+  const findParagraphs = (start: string): string[] =>
     full
       .trimEnd()
       .split(/\n{2,}/)
       .filter((paragraph) => paragraph.startsWith(start));
-  const [title, ...examples] = findParagraph('Examples:').flatMap((text) => text.split(/\n(?= {2}\S)/));
+  const [title, ...examples] = findParagraphs('Examples:').flatMap((text) => text.split(/\n(?= {2}\S)/));
   for (let count = Math.min(examples.length, SHORT_EXAMPLES_MAX); count > 0; count--) {
     const shown = [title, ...examples.slice(0, count)].join('\n');
-    const fitting = [layOut(shown, ...findParagraph('Exit codes:')), layOut(shown)].find(fitsScreen);
+    const fitting = [layOut(shown, ...findParagraphs('Exit codes:')), layOut(shown)].find(fitsScreen);
     if (fitting !== undefined) return fitting;
   }
   return layOut();

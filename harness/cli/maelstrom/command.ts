@@ -54,15 +54,15 @@ export function maelstromCommand(serve: Command): Command {
 async function runTests(command: Command, words: string[]): Promise<void> {
   const args = fixDashes(command, words, printNote);
   const translation = translate(command.opts<Flags>(), args);
-  const { options, idle } = translation;
+  const { options, unusedFlagNotes } = translation;
   for (const option of listGivenOptions(command)) {
-    const reason = idle[option.attributeName()];
+    const reason = unusedFlagNotes[option.attributeName()];
     if (reason !== undefined) printNote(`--${option.name()}: ${reason}`);
   }
   const planned = planTest(await loadSubject(writeTarget(translation), options), options);
   const test = withRequiredFaults(planned, listRequiredFaults(translation.namedFaults));
   const repeat = (seed = ''): string => formatRepeatCommand(command, args, seed);
-  // The plan was made without `failFast`, so it ends the series at a failure, and each run goes on to its end.
+  // Only the series gets `failFast`, and not the plan. So each run goes to its end, but no run follows a failure.
   await runAndPrint(
     { ...test, command: repeat, invocation: { name: 'maelstrom' } },
     { ...options, failFast: true, verbose: command.getOptionValue('verbose') === true },

@@ -64,24 +64,24 @@ const REFUSED = {
 /** Flags that do not shape a single run, and so are no part of the command that repeats it. */
 const NOT_REPEATED = ['runs', 'testCount', 'seed', 'out', 'json', 'verbose'];
 
-function path(value: string): string {
+function parseProgramPath(value: string): string {
   if (value === '') throw new InvalidArgumentError('Expected the path of a program.');
   return value;
 }
 
 export function addFlags(command: Command, topologies: readonly string[]): Command {
-  const choice = (flags: string, text: string, names: readonly string[], fallback: string): Option =>
+  const createChoice = (flags: string, text: string, names: readonly string[], fallback: string): Option =>
     new Option(flags, text).choices(names).default(fallback);
   command
     .addOption(
-      choice(
+      createChoice(
         '-w, --workload <name>',
         'workload to run: the operations that clients send',
         Object.keys(WORKLOADS),
         'lin-kv',
       ),
     )
-    .requiredOption('--bin <file>', 'executable to run as each node', path)
+    .requiredOption('--bin <file>', 'executable to run as each node', parseProgramPath)
     .option('--node-count <number>', 'number of nodes, named n0, n1, … (default: five nodes, named n1 to n5)')
     .option('--concurrency <number>', 'number of clients, or 2n for twice the number of nodes', '1n')
     .option('--time-limit <seconds>', 'how long clients send operations in each run', '60')
@@ -105,7 +105,7 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
     .optionsGroup('Network options:')
     .option('--latency <ms>', 'mean message delay, also for services such as lin-kv', '0')
     .addOption(
-      choice(
+      createChoice(
         '--latency-dist <name>',
         'probability distribution of the message delays',
         ['constant', 'uniform', 'exponential'],
@@ -119,7 +119,7 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
       'fraction of operations that must succeed: a number from 0 to 1, or total for all',
     )
     .addOption(
-      choice(
+      createChoice(
         '--topology <name>',
         'network topology that the broadcast workload gives the nodes',
         topologies,
@@ -146,7 +146,7 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
     .option('--log-stderr', 'print what the nodes log')
     .option('--log-net-send', 'print each message when it is sent')
     .option('--log-net-recv', 'print each message when it arrives')
-    // This flag asks for what is always so.
+    // Accepted and ignored, because splitbrain never uses SSH.
     .addOption(new Option('--no-ssh').hideHelp());
   for (const [flags, reason] of Object.entries(REFUSED)) {
     const option = new Option(flags).hideHelp();
@@ -158,18 +158,19 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
 }
 
 /**
- * The arguments for the program, without the flags among them that begin with a typographic dash. Those are parsed as
- * flags. The command of Gossip Glomers 6c has one, with which Maelstrom passes the test without any partition.
+ * Commands copied from web pages may have a typographic dash in place of `--`, as in Gossip Glomers 6c. Maelstrom
+ * passes such a flag to the program, and so tests without partitions. This parses such words as flags, and returns the
+ * rest.
  */
 export function fixDashes(command: Command, args: string[], note: (text: string) => void): string[] {
-  for (const [place, word] of args.entries()) {
+  for (const [index, word] of args.entries()) {
     const flag = word.replace(/^-?[–—][-–—]?/, '--');
     const option = command.options.find(({ long }) => flag !== word && long === flag.split('=')[0]);
     if (option === undefined) continue;
     note(`"${word}" begins with a typographic dash, and is read as ${flag}`);
     const length = option.required && !flag.includes('=') ? 2 : 1;
-    command.parseOptions([flag, ...args.slice(place + 1, place + length)]);
-    return fixDashes(command, args.toSpliced(place, length), note);
+    command.parseOptions([flag, ...args.slice(index + 1, index + length)]);
+    return fixDashes(command, args.toSpliced(index, length), note);
   }
   return args;
 }

@@ -18,22 +18,22 @@ import type { TestOptions } from '../test.ts';
 import { type Flags, WORKLOADS } from './flags.ts';
 
 export interface Translation {
-  /** The faults without the kinds that the translation adds, which need not all occur. */
+  /** The faults as the user named them. These must occur, while the kinds that the translation adds need not. */
   readonly namedFaults: string;
   readonly name: string;
   /** The text of the target's module. */
   readonly module: string;
   readonly options: TestOptions;
   /** What to tell a user who gives one of the flags that have no effect on this test. */
-  readonly idle: Readonly<Partial<Record<string, string>>>;
+  readonly unusedFlagNotes: Readonly<Partial<Record<string, string>>>;
 }
 
-const NODES = 5;
+const DEFAULT_NODES = 5;
 const TIMEOUT_MS = 5000;
 const TRANSACTIONS = ['txn-list-append', 'txn-rw-register'];
 
 /** The flags that only some workloads use. */
-const USED_BY = {
+const WORKLOADS_BY_FLAG = {
   topology: ['broadcast'],
   consistencyModels: TRANSACTIONS,
   maxTxnLength: TRANSACTIONS,
@@ -47,19 +47,20 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
   const latencyMs = wholeNumber('--latency', flags.latency, 0);
   const nemesis = translateNemesis(flags.nemesis, nodes.length);
   const timeLimitMs = duration('--time-limit', flags.timeLimit);
-  // A fault lasts half of our interval on average. The first begins within one interval, so even a short test has one.
+  // A fault lasts half of splitbrain's interval on average, so Maelstrom's interval is doubled. The first fault begins
+  // within one interval, so the cap gives even a short test a fault.
   const intervalMs = Math.min(2 * duration('--nemesis-interval', flags.nemesisInterval), timeLimitMs);
   const timeoutMs = flags.workload === 'lin-kv' ? Math.max(1000, 10 * latencyMs) : TIMEOUT_MS;
   const logs = { stderr: flags.logStderr, send: flags.logNetSend, receive: flags.logNetRecv };
   const system = {
     args: args.map((argument) => anchored(argument, process.cwd())),
     // Nodes with names of their own are a fixed set. Otherwise, the target allows any number.
-    ...(nodes.some((node, place) => node !== `n${place}`) && { nodes }),
+    ...(nodes.some((node, index) => node !== `n${index}`) && { nodes }),
     latencyMs,
     latencyDistribution: flags.latencyDist,
     print: Object.entries(logs).flatMap(([what, isOn]) => (isOn === true ? [what] : [])),
   };
-  // The name is that of a directory in the store, where `latest` is taken.
+  // The name becomes a directory in the store, so it needs safe characters, and must not be `latest`.
   const name = basename(flags.bin).replaceAll(/^\W|^(?=latest$)|[^\w.-]/g, '_');
   const { concurrency, runs, testCount, seed, out, json = false } = flags;
   return {
@@ -81,16 +82,16 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
     namedFaults: splitList(flags.nemesis ?? '').includes('partition')
       ? nemesis.replace(/partition:[^,]*/, 'partition')
       : nemesis,
-    idle: explainUnusedFlags(flags, { latencyMs, nemesis, nodes: nodes.length }),
+    unusedFlagNotes: explainUnusedFlags(flags, { latencyMs, nemesis, nodes: nodes.length }),
   };
 }
 
 function explainUnusedFlags(
   flags: Flags,
   { latencyMs, nemesis, nodes }: { latencyMs: number; nemesis: string; nodes: number },
-): Translation['idle'] {
+): Translation['unusedFlagNotes'] {
   const { workload } = flags;
-  const unused = Object.entries(USED_BY).filter(([, users]) => !users.includes(workload));
+  const unused = Object.entries(WORKLOADS_BY_FLAG).filter(([, users]) => !users.includes(workload));
   return {
     ...Object.fromEntries(
       unused.map(([flag]) => [flag, `the workload ${workload} does not use this option`]),
@@ -122,7 +123,7 @@ function parseNodes({ nodeCount, nodes, node = [], nodesFile }: Flags): string[]
     ...node,
   ];
   requireNodeNames('--nodes, --node or --nodes-file', names);
-  return names.length === 0 ? nodeNames(NODES) : names;
+  return names.length === 0 ? nodeNames(DEFAULT_NODES) : names;
 }
 
 function readNodeNames(file: string): string[] {
@@ -167,16 +168,16 @@ function parseWorkloadOptions(flags: Flags): JsonObject {
   const levels = splitList(flags.consistencyModels).map((level) =>
     requireLevel(level, '--consistency-models'),
   );
-  const all: Record<keyof typeof USED_BY, JsonObject> = {
+  const optionsByFlag: Record<keyof typeof WORKLOADS_BY_FLAG, JsonObject> = {
     topology: { topology: flags.topology },
     consistencyModels: { consistency: levels },
     maxTxnLength: { maxTxnLength: wholeNumber('--max-txn-length', flags.maxTxnLength, 1) },
     keyCount: { keyCount: wholeNumber('--key-count', flags.keyCount, 1) },
     maxWritesPerKey: { maxWritesPerKey: wholeNumber('--max-writes-per-key', flags.maxWritesPerKey, 1) },
   };
-  const used = Object.entries(USED_BY)
+  const used = Object.entries(WORKLOADS_BY_FLAG)
     .filter(([, users]) => users.includes(flags.workload))
-    .flatMap(([flag]) => Object.entries(all[flag as keyof typeof USED_BY]));
+    .flatMap(([flag]) => Object.entries(optionsByFlag[flag as keyof typeof WORKLOADS_BY_FLAG]));
   return {
     ...Object.fromEntries(used),
     ...(flags.availability !== undefined && { availability: parseAvailability(flags.availability) }),

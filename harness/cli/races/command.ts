@@ -92,20 +92,20 @@ export function racesCommand(): Command {
       const { target, tests } = parseArguments(command, options);
       const races = parseSettings({ ...options, ...defined({ tests }) });
       const subject = await loadRaceSubject(target, options, races);
-      // `performance.now()` counts from the start of the process.
+      // The budget begins at the time 0 of `performance.now()`, which is the start of the process.
       const planned = planRaces(subject, options, races, 0);
       await runAndPrint(adaptToSuite(planned), options);
     });
 }
 
-/** Commander joins the words on both sides of `--`. */
+/** Commander does not tell which arguments followed `--`, so this looks at the raw command line. */
 function parseArguments(
   { args, parent }: Command,
   options: RacesOptions,
 ): { target: string; tests: string | undefined } {
   const { rawArgs } = parent as Command & { rawArgs: string[] };
-  const words = rawArgs.includes('--') ? rawArgs.slice(rawArgs.indexOf('--') + 1) : [];
-  const targets = args.slice(0, args.length - words.length);
+  const testWords = rawArgs.includes('--') ? rawArgs.slice(rawArgs.indexOf('--') + 1) : [];
+  const targets = args.slice(0, args.length - testWords.length);
   // `races -- ./shop.ts` names a target, as it does for every other command.
   if (args.length === 1 && /^\S+\.[cm]?[jt]s$/.test(args[0]))
     return { target: args[0], tests: options.tests };
@@ -113,9 +113,9 @@ function parseArguments(
     throw new UsageError(
       `expected one target, got ${targets.join(' ')}; the command of tests follows --, as in: races -- npm test`,
     );
-  if (words.length > 0 && options.tests !== undefined)
+  if (testWords.length > 0 && options.tests !== undefined)
     throw new UsageError('--tests: a command follows -- too; give only one');
-  const tests = words.length > 1 ? words.map(quoted).join(' ') : (words.at(0) ?? options.tests);
+  const tests = testWords.length > 1 ? testWords.map(quoted).join(' ') : (testWords.at(0) ?? options.tests);
   if (targets.length > 0) return { target: targets[0], tests };
   if (tests === undefined)
     throw new UsageError('expected a target or tests, as in: races ./shop.ts, or: races -- npm test');

@@ -33,7 +33,7 @@ For a run of "splitbrain races", the command tries one pair of requests for each
 tests, the command runs those tests again.`;
 
 /** Default for `--runs` on real runtimes, where each repetition is different. */
-const TIMES_REAL = 5;
+const REAL_RUNS = 5;
 
 export function replayCommand(): Command {
   return new Command('replay')
@@ -45,7 +45,7 @@ export function replayCommand(): Command {
     .option(
       '--runs <number>',
       'number of runs. Alias: --times ' +
-        `(default: 1 in the simulator and for races; otherwise ${TIMES_REAL}, or more if the repro fails rarely)`,
+        `(default: 1 in the simulator and for races; otherwise ${REAL_RUNS}, or more if the repro fails rarely)`,
     )
     .addOption(runsAlias('--times'))
     .option(
@@ -61,28 +61,30 @@ export function replayCommand(): Command {
       'first simulate the run twice. If the two runs differ, print the first difference and exit with 254',
     )
     .addOption(
-      debugOption(
+      createDebugOption(
         '--debug',
         "wait for a debugger, and stop in the node's code. For a run on vm, stop at the violation, and open a shell " +
           'in a node. Writes no run directory',
       ),
     )
     .addOption(
-      debugOption(
+      createDebugOption(
         '--break-at <point>',
         'like --debug, but stop at this time (1.25s) or at the operation with this index (17). ' +
           'To stop in one node, write n3@17',
       ),
     )
     .addOption(
-      debugOption(
+      createDebugOption(
         '--debug-port <port>',
         'like --debug, but listen on this port of 127.0.0.1; 0 picks a free port (default: 9229)',
       ),
     )
-    .addOption(debugOption('--node <name>', 'for a run on vm: like --debug, but open the shell in this node'))
     .addOption(
-      debugOption(
+      createDebugOption('--node <name>', 'for a run on vm: like --debug, but open the shell in this node'),
+    )
+    .addOption(
+      createDebugOption(
         '--pcap <file>',
         'for a run on vm: like --debug, and write the packets before the stop to this file',
       ),
@@ -95,11 +97,11 @@ export function replayCommand(): Command {
       // The action loads built-in targets, and a debugger must see those from their sources.
       if (options.debug === true) mapTargetsToSources();
       const { replay } = await import('./replay.ts');
-      process.exitCode = await replay(path, options, TIMES_REAL);
+      process.exitCode = await replay(path, options, REAL_RUNS);
     });
 }
 
-function debugOption(flags: string, description: string): Option {
+function createDebugOption(flags: string, description: string): Option {
   return new Option(flags, description)
     .implies({ debug: true })
     .conflicts(['runs', 'times', 'trace', 'verifyDeterminism', 'json']);

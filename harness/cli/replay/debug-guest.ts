@@ -1,7 +1,7 @@
 /**
- * `splitbrain replay --debug` for a run in a guest: repeats the run up to a point, compares its history so far with
- * that of a *reference*, and opens a shell in a node. The reference is the stored run. A repro has no history, and
- * after a change of the setup the violation is elsewhere, so a first replay then takes its place.
+ * `splitbrain replay --debug` for a run in a guest: repeats the run up to a point, compares its history with that of a
+ * *reference* run, and opens a shell in a node. The reference is the stored run if that is usable, or else a first
+ * replay.
  */
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { EXIT, UsageError, messageOf } from '../../base/errors.ts';
@@ -42,8 +42,10 @@ export async function debugGuest(request: Replay, options: GuestDebugOptions): P
   if (options.pcap !== undefined) assertWritable(options.pcap);
   const changes = (await listChanges(stored.setup, runtime)) ?? [];
   if (changes.length > 0) printNote(`no longer exact: ${describeChanges(changes)} since the run was stored`);
-  const isExact = changes.length === 0 && stored.runtime === runtime.name && !stored.isOutdated;
-  const usesStored = stored.history !== undefined && stored.runtime === runtime.name && (isExact || !!point);
+  const isExact = changes.length === 0 && !stored.isOutdated;
+  const hasHistoryOnRuntime = stored.history !== undefined && stored.runtime === runtime.name;
+  // After a change of the setup, the violation is elsewhere, and only a replay can find it. A given point stays valid.
+  const usesStored = hasHistoryOnRuntime && (isExact || point !== undefined);
   const reference = usesStored ? await loadRun(stored.path) : await rehearse(request);
   if (watch.signal.aborted) return EXIT.unknown;
   if (point === undefined && stored.failure !== undefined && reference.results.valid !== false)
@@ -77,7 +79,7 @@ export async function debugGuest(request: Replay, options: GuestDebugOptions): P
   }
 }
 
-/** The standard output has only what the shell prints. */
+/** Prints to standard error, so that standard output has only what the shell prints. */
 function report(label: string, lines: readonly string[]): void {
   printLabelled(label, lines, process.stderr);
 }
@@ -87,7 +89,7 @@ function assertNode(flag: string, node: string | undefined, { scenario: { nodes 
     throw new UsageError(`${flag}: the run has no node "${node}", only ${formatList(nodes)}`);
 }
 
-/** Before the replay, which may take minutes. */
+/** Checked before the replay, which may take minutes. */
 function assertWritable(path: string): void {
   try {
     closeSync(openSync(path, 'a', 0o600));

@@ -51,20 +51,24 @@ function say(line: string): void {
 }
 
 /** Returns the exit code. */
-export async function debug(named: StoredRun, testbed: Testbed, options: DebugOptions): Promise<number> {
+export async function debug(
+  requestedRun: StoredRun,
+  testbed: Testbed,
+  options: DebugOptions,
+): Promise<number> {
   const port = parsePort(options.debugPort);
   const point = options.breakAt === undefined ? undefined : parsePoint(options.breakAt);
   if (inspector.url() !== undefined) {
     say('closing the inspector that is open already, because the first runs must not be paused');
     inspector.close();
   }
-  if (named.failure?.kind === RUN_AWAY) {
-    if (point === undefined) return debugEndless(named, testbed, port);
+  if (requestedRun.failure?.kind === RUN_AWAY) {
+    if (point === undefined) return debugEndless(requestedRun, testbed, port);
     throw new UsageError(
       '--break-at needs a run that ends, and a node in this run is stuck in an endless loop; use --debug',
     );
   }
-  const stored = point === undefined ? preferShrunkRun(named, testbed) : named;
+  const stored = point === undefined ? preferShrunkRun(requestedRun, testbed) : requestedRun;
   say('replaying the run without a debugger first, to find where to stop');
   const rehearsal = await rehearse(stored.scenario, testbed);
   const { run, timeouts } = rehearsal;
@@ -73,7 +77,7 @@ export async function debug(named: StoredRun, testbed: Testbed, options: DebugOp
     testbed,
     CHECKER_LIMIT_MS,
   );
-  compareEarly(stored, run, point);
+  compareWithRecorded(stored, run, point);
   const choices =
     point === undefined ? listChoices(stored, rehearsal, judged) : [chooseTurns(point, rehearsal)];
   const stop = await findStop(choices, rehearsal, testbed);
@@ -81,7 +85,7 @@ export async function debug(named: StoredRun, testbed: Testbed, options: DebugOp
   const history = run.history.map(formatLine).join('');
   const comparison = compareHistories({ history, complete: true }, debugged.run.history);
   printLabelled('Debugged', formatDebugged(comparison, debugged.isReached));
-  // The verdict is the rehearsal's, and tells nothing about another run.
+  // The verdict comes from the rehearsal, so it does not apply if the debugged run was different.
   if (!comparison.same) return EXIT.unknown;
   printVerdict(stored, run, judged);
   return toExitCode([judged.valid], judged.problems.length > 0);
@@ -99,18 +103,19 @@ async function debugEndless({ scenario }: StoredRun, testbed: Testbed, port: num
   return EXIT.unknown;
 }
 
-/** The shrunk run in a run's directory, if it has an event for the same failure. Else the named run. */
-function preferShrunkRun(named: StoredRun, testbed: Testbed): StoredRun {
-  const small = named.smaller;
-  if (small?.certain === undefined) return named;
-  assertTargetMatches(small, testbed);
-  say(`debugging the shrunk run of ${fromHere(small.path)}; --break-at debugs the whole original run`);
-  return small;
+/** Returns the shrunk run instead, if the directory has one whose deciding event is known. */
+function preferShrunkRun(requestedRun: StoredRun, testbed: Testbed): StoredRun {
+  const shrunk = requestedRun.smaller;
+  if (shrunk?.certain === undefined) return requestedRun;
+  assertTargetMatches(shrunk, testbed);
+  say(`debugging the shrunk run of ${fromHere(shrunk.path)}; --break-at debugs the whole original run`);
+  return shrunk;
 }
 
 /** Warns if the run is not the recorded one. Throws a UsageError if an index would mean another operation then. */
-function compareEarly(stored: StoredRun, run: SimulatedRun, point: Point | undefined): void {
-  if (stored.path === stored.file) return;
+function compareWithRecorded(stored: StoredRun, run: SimulatedRun, point: Point | undefined): void {
+  const isReproFile = stored.path === stored.file;
+  if (isReproFile) return;
   const comparison = compareHistories(
     { ...stored, complete: stored.complete || stored.history === undefined },
     run.history,
@@ -139,14 +144,16 @@ function listChoices(stored: StoredRun, rehearsal: Rehearsal, judged: Judgement)
 async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbed: Testbed): Promise<Stop> {
   for (const choice of choices) {
     const stop = await withoutEventLimit(() =>
-      rehearsal.style.isBehindPackages
+      rehearsal.style.runsInsideFramework
         ? findOwnLine(choice, rehearsal, testbed)
         : findFirstLine(choice.turns, rehearsal, testbed),
     );
     if (stop === undefined) continue;
     const { turn, place } = stop;
     say(`the debugger will stop ${choice.why}`);
-    say(`at ${formatBreakTime(turn.time)}, ${turn.node} ${turn.does}: ${fromHere(place.file)}:${place.line}`);
+    say(
+      `at ${formatBreakTime(turn.time)}, ${turn.node} ${turn.description}: ${fromHere(place.file)}:${place.line}`,
+    );
     if (isOfPackage(place))
       say('Chrome ignores node_modules: turn that rule off under Settings, "Ignore list", and debug again');
     return stop;

@@ -1,4 +1,4 @@
-/** The action of `splitbrain replay`. command.ts says why it is loaded late. */
+/** The action of `splitbrain replay`. It is imported late, after `--debug` has installed its hook for source maps. */
 import { explainOtherEnvironment } from '../../run/checks/unknown-reasons.ts';
 import { terminalSummary } from '../../../reports/index.ts';
 import { describeRecipe } from '../../../reports/recipe.ts';
@@ -7,6 +7,7 @@ import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { VM } from '../../base/simulators.ts';
 import { plural, printable } from '../../base/words.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { type StoredRun, readStoredRun } from '../../repro/run/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime, selectFindings } from '../../repro/run/replay.ts';
 import { slowDownForRealNodes } from '../../repro/tasks/slow-down.ts';
@@ -63,8 +64,8 @@ export interface ReplayOptions extends DebugOptions, GuestDebugOptions, RunsOpti
 const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as const;
 
 /** Returns the exit code. `realTimes` is the least default number of runs on real clusters. */
-export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
-  const given = parseRuns(options);
+export async function replay(path: string, options: ReplayOptions, realRunsMin: number): Promise<number> {
+  const requestedRuns = parseRuns(options);
   const stored = pickFindings(await readStoredRun(path), options.finding);
   const testbed = await loadStoredTestbed(stored, options.runtime);
   const runKind = findRunKind(stored.scenario);
@@ -72,21 +73,16 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   runKind.assertReplayable?.(testbed, stored.scenario, flags);
   const runtimeName = options.runtime ?? defaultReplayRuntime(stored, testbed);
   const runtime = await runKind.resolveRuntime(testbed, { ...stored.scenario, runtime: runtimeName });
-  for (const name of ['node', 'pcap'] as const)
-    if (options[name] !== undefined && !runtime.isOpaque)
-      throw new UsageError(`${toFlag(name)} works only for a run with --runtime ${VM}; omit it`);
-  if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
-  for (const name of ['trace', 'debugPort'] as const)
-    if (options[name] !== undefined) assertSeesNodes(`${toFlag(name)}:`, runtime);
-  // The simulator can do all that a node program has met on any runtime.
+  assertFlagsFitRuntime(options, runtime, testbed.target);
+  // The simulator supports every fault that a node program can get on any runtime.
   if (!runtime.simulates || !findKind(testbed.target).prefersSimulator)
     assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (testbed.changedVariables) printNote(printable(explainOtherEnvironment(testbed.changedVariables)));
-  // A rate holds only for the runtime on which it was measured.
+  // A failure rate applies only to the runtime on which it was measured.
   const fails = stored.runtime === runtime.name ? stored.fails : undefined;
   const isRepeatable = runtime.simulates === true || findRunTraits(stored.scenario).isExhaustive;
-  const times = given ?? (isRepeatable ? 1 : countRepeats(fails, realTimes));
+  const times = requestedRuns ?? (isRepeatable ? 1 : countRepeats(fails, realRunsMin));
   const request = { stored, testbed, runtime, times, store: options.out };
   const watchOptions = { json: options.json, brief: !options.verbose, runtime };
   if (options.debug !== true) {
@@ -115,9 +111,17 @@ function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
 }
 
 function findSimulatorFlag(options: ReplayOptions): string | undefined {
-  return SIMULATOR_ONLY.filter((name) => options[name] !== undefined)
-    .map(toFlag)
-    .at(0);
+  const name = SIMULATOR_ONLY.find((option) => options[option] !== undefined);
+  return name && toFlag(name);
+}
+
+function assertFlagsFitRuntime(options: ReplayOptions, runtime: Runtime, target: Target): void {
+  for (const name of ['node', 'pcap'] as const)
+    if (options[name] !== undefined && !runtime.isOpaque)
+      throw new UsageError(`${toFlag(name)} works only for a run with --runtime ${VM}; omit it`);
+  if (!runtime.simulates) refuseSimulatorFlags(options, target);
+  for (const name of ['trace', 'debugPort'] as const)
+    if (options[name] !== undefined) assertSeesNodes(`${toFlag(name)}:`, runtime);
 }
 
 function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
@@ -135,10 +139,14 @@ function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
 
 async function runSimulated(request: Replay, options: ReplayOptions): Promise<number> {
   const { testbed, watch } = request;
+  // After a change of the engine or the setup, the seed may give another run, so similar runs are tried too.
   const { changes, found } = await searchIfInexact(request.stored, request);
   const isInexact = changes !== undefined && changes.length > 0;
-  const passing = isInexact ? found?.passing : undefined;
-  const stored = found?.failing ?? { ...request.stored, ...(passing && { scenario: passing }) };
+  const passingScenario = isInexact ? found?.passing : undefined;
+  const stored = found?.failing ?? {
+    ...request.stored,
+    ...(passingScenario && { scenario: passingScenario }),
+  };
   if (options.verifyDeterminism === true) {
     await verifyDeterminism(stored.scenario, testbed, watch);
     if (watch.signal.aborted) return EXIT.unknown;
@@ -152,9 +160,11 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
   const mustBeExact =
     changes?.length === 0 && testbed.changedVariables === undefined && !watch.signal.aborted;
   const deviation = mustBeExact ? describeDeviation(stored, { verdicts, comparison, repeated }) : undefined;
-  // A violation is real, however it came about.
-  if (deviation !== undefined && !verdicts.includes(false)) throw new InexactReplay(deviation);
-  if (deviation !== undefined) printError(new InexactReplay(deviation));
+  if (deviation !== undefined) {
+    // A violation counts even if the replay was not exact, so the error must not replace its verdict.
+    if (!verdicts.includes(false)) throw new InexactReplay(deviation);
+    printError(new InexactReplay(deviation));
+  }
   if (options.json) {
     print({ directory, plan, results, replay: { comparison, repeated, changes } });
   } else {
@@ -169,8 +179,8 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     if (repeated) printLabelled('Repeated', messages.formatRepeated(repeated));
     if (found && !isInexact) printLabelled('Repro', describeSearch(request.stored, found, directory));
   }
-  const ofSearch = found?.notFixed === undefined ? [] : (['unknown'] as const);
-  return toExitCode([...verdicts, ...ofSearch], results.harnessProblems.length > 0, watch.signal);
+  const searchVerdicts = found?.notFixed === undefined ? [] : (['unknown'] as const);
+  return toExitCode([...verdicts, ...searchVerdicts], results.harnessProblems.length > 0, watch.signal);
 }
 
 /** How the replays differ from the stored run or from each other. Undefined if they do not. */
@@ -203,7 +213,7 @@ async function runOnClusters(request: Replay, options: ReplayOptions): Promise<n
 
 function printClusterNotes({ stored, testbed, runtime }: Replay): void {
   const { scenario, fails } = stored;
-  // An external system's repro has other timing in any case, so only what it may need is named.
+  // An external system's timing differs on real nodes anyway, so only settings that can cause a failure are named.
   const ignored = findKind(testbed.target).prefersSimulator
     ? messages.listIgnoredSettings(scenario.settings)
     : (['splits', 'joins', 'loss'] as const).filter((name) => (scenario.settings[name] ?? 0) > 0);

@@ -55,7 +55,14 @@ With --renew, the command searches runs that are similar to each such file. If o
 run replaces the file. If none fails, and they meet the regression's requirements, the file only gets a new stamp.
 Otherwise the file stays as it is, and the exit code is 2.`;
 
-const FOR_KUBERNETES = ['kubernetes', 'image', 'shards', 'podTemplate', 'startTimeout', 'deadline'] as const;
+const KUBERNETES_OPTIONS = [
+  'kubernetes',
+  'image',
+  'shards',
+  'podTemplate',
+  'startTimeout',
+  'deadline',
+] as const;
 
 export function suiteCommand(): Command {
   return new Command('suite')
@@ -111,12 +118,12 @@ export function suiteCommand(): Command {
     )
     .addHelpText('after', SUITE_EXAMPLES)
     .action(async (config: string | undefined, options: SubmitOptions) => {
-      if (FOR_KUBERNETES.every((name) => options[name] === undefined)) await runHere(config, options);
+      if (KUBERNETES_OPTIONS.every((name) => options[name] === undefined)) await runLocally(config, options);
       else printVerdict(await submitSuite(config, options), options);
     });
 }
 
-async function runHere(config: string | undefined, options: SuiteOptions): Promise<void> {
+async function runLocally(config: string | undefined, options: SuiteOptions): Promise<void> {
   const suite = await prepareSuite(config, options);
   const { shard, warnings = [] } = suite.header;
   if (options.list) {
@@ -137,7 +144,7 @@ function printVerdict(
 ): void {
   print(json ? gate : gateSummary(gate, { ...terminalStyle(), page, brief: !verbose }));
   const blocking = listCauses(gate).filter(({ blocks }) => blocks);
-  if (annotates) annotate(blocking.map((one) => ({ ...one, title: findingTitle(one) })));
+  if (annotates) annotate(blocking.map((finding) => ({ ...finding, title: findingTitle(finding) })));
   process.exitCode = gate.exitCode;
 }
 

@@ -5,14 +5,14 @@ import { findRunTraits } from '../../history/external/run-traits.ts';
 import type { SuitePlan } from '../../tasks/suite/plan.ts';
 
 export function formatPlan({ header, entries }: SuitePlan, json: boolean): string {
-  const own = entries.filter(({ share }) => share.count > 0);
-  const listed = own.map(({ about, kind, isSearched, share, seedAt, runMs }) => ({
-    name: about.name,
-    runtime: about.runtime,
-    kind: kind !== 'test' ? kind : isSearched === true ? 'search' : findRunTraits(about).name,
-    runs: share.count,
-    firstSeed: seedAt(share.first),
-    runMs: Math.round(runMs),
+  const inShard = entries.filter(({ share }) => share.count > 0);
+  const listed = inShard.map((entry) => ({
+    name: entry.about.name,
+    runtime: entry.about.runtime,
+    kind: describeKind(entry),
+    runs: entry.share.count,
+    firstSeed: entry.seedAt(entry.share.first),
+    runMs: Math.round(entry.runMs),
   }));
   const { shard, plan, profile, checkout, seed, seedFrom, budgetMs } = header;
   if (json)
@@ -38,4 +38,9 @@ export function formatPlan({ header, entries }: SuitePlan, json: boolean): strin
   return [...lines, `${facts.join(', ')}. Times are estimates.`]
     .map((line) => printable(line.trimEnd()))
     .join('\n');
+}
+
+function describeKind({ about, kind, isSearched }: SuitePlan['entries'][number]): string {
+  if (kind !== 'test') return kind;
+  return isSearched === true ? 'search' : findRunTraits(about).name;
 }

@@ -18,10 +18,11 @@ export interface MeasuredRun {
 }
 
 /** The fewest successful requests for a run to test a claim. With fewer, the checks have almost nothing to find. */
-const ENOUGH = 20;
-/** The verdicts of runs in order of precedence, the highest first. */
-const BETWEEN_RUNS: readonly Kept[] = ['broken', 'unknown', 'kept', 'not tested', 'not claimed'];
-const BETWEEN_CLAIMS: readonly Kept[] = ['broken', 'unknown', 'not tested', 'kept', 'not claimed'];
+const SUCCESSES_MIN = 20;
+/** Among the runs of one claim, one run that kept the claim is enough. The highest precedence comes first. */
+const RUN_PRECEDENCE: readonly Kept[] = ['broken', 'unknown', 'kept', 'not tested', 'not claimed'];
+/** Among the claims of one cell, one untested claim makes the cell untested. */
+const CLAIM_PRECEDENCE: readonly Kept[] = ['broken', 'unknown', 'not tested', 'kept', 'not claimed'];
 
 type Clients = MeasurementResult['clients'];
 
@@ -34,7 +35,7 @@ export function buildCell(family: string, measurements: readonly MeasuredRun[]):
     return notApplicable(family, skipped.at(0) ?? '', runs);
   const claims = mergeClaims(measurements);
   const verdicts = claims.map(({ verdict }) => verdict);
-  const verdict = failed === undefined ? mostSevere(BETWEEN_CLAIMS, verdicts) : 'broken';
+  const verdict = failed === undefined ? mostSevere(CLAIM_PRECEDENCE, verdicts) : 'broken';
   const injected = results.flatMap((result) => (result && wasInjected(result) ? [result.clients] : []));
   return {
     family,
@@ -46,12 +47,11 @@ export function buildCell(family: string, measurements: readonly MeasuredRun[]):
   };
 }
 
-/** Explains a verdict of `unknown` or `not tested`. */
 function explainUnknown(verdict: Kept, runs: readonly CapRun[]): Pick<CapCell, 'finding'> {
   if (verdict !== 'unknown' && verdict !== 'not tested') return {};
   const reason =
     runs.find(({ why }) => why !== undefined)?.why ?? runs.find(({ evidence }) => evidence)?.evidence;
-  return { finding: reason ?? `fewer than ${ENOUGH} requests succeeded in each run` };
+  return { finding: reason ?? `fewer than ${SUCCESSES_MIN} requests succeeded in each run` };
 }
 
 export function notApplicable(family: string, why: string, runs: readonly CapRun[] = []): CapCell {
@@ -72,8 +72,9 @@ function wasInjected({ skipped, fault }: MeasurementResult): boolean {
 
 function summarizeRun({ scenario: { seed }, outcome }: MeasuredRun): CapRun {
   const { valid, availability, failure, unknown, harnessFailed } = outcome;
-  const isJudged = availability === undefined || availability.claims.some(({ claimed }) => claimed === 'yes');
-  const why = failure?.summary ?? availability?.skipped ?? (isJudged ? unknown : undefined);
+  const hasClaims =
+    availability === undefined || availability.claims.some(({ claimed }) => claimed === 'yes');
+  const why = failure?.summary ?? availability?.skipped ?? (hasClaims ? unknown : undefined);
   return {
     seed,
     valid,
@@ -84,17 +85,17 @@ function summarizeRun({ scenario: { seed }, outcome }: MeasuredRun): CapRun {
 }
 
 /**
- * Under a partition, the share of all clients is the mean of both sides, weighted by their numbers of clients. The
- * majority may get more done than before, for example because fewer clients compete for a lock. That must not hide a
- * minority without service.
+ * Under a partition, `served` is the mean of the two sides' shares, weighted by their numbers of clients. A ratio over
+ * all requests would hide a minority without service, because the majority may complete more requests than before, for
+ * example when fewer clients compete for a lock.
  */
 function computeFigures(runs: readonly Clients[]): CapFigures {
   if (runs.length === 0) return {};
   const clients = runs.flat();
   const sides = (['majority', 'minority'] as const).flatMap((side) => {
-    const own = clients.filter((client) => client.side === side);
-    const share = own.length === 0 ? undefined : servedShare(own);
-    return share === undefined ? [] : [{ side, share, weight: own.length / clients.length }];
+    const onSide = clients.filter((client) => client.side === side);
+    const share = onSide.length === 0 ? undefined : servedShare(onSide);
+    return share === undefined ? [] : [{ side, share, weight: onSide.length / clients.length }];
   });
   const served =
     sides.length === 0
@@ -114,14 +115,14 @@ function median(times: readonly (number | null)[]): number | null {
 }
 
 function mergeClaims(measurements: readonly MeasuredRun[]): CapClaim[] {
-  const seen = measurements.flatMap(({ outcome }) =>
+  const judged = measurements.flatMap(({ outcome }) =>
     (outcome.availability?.claims ?? []).map((claim) => ({ claim, verdict: judgeClaim(claim, outcome) })),
   );
-  const byName = Map.groupBy(seen, ({ claim: { property, checker } }) => `${property}\n${checker}`);
+  const byName = Map.groupBy(judged, ({ claim: { property, checker } }) => `${property}\n${checker}`);
   return [...byName.values()].map((results) => {
     const { property, checker } = results[0].claim;
     const verdict = mostSevere(
-      BETWEEN_RUNS,
+      RUN_PRECEDENCE,
       results.map((result) => result.verdict),
     );
     const failed = verdict === 'not claimed' && results.some((result) => result.claim.valid === false);
@@ -136,9 +137,10 @@ function judgeClaim(
   if (claimed === 'no') return 'not claimed';
   if (valid === false) return 'broken';
   if (harnessFailed === true) return 'unknown';
-  const tested = availability !== undefined && wasInjected(availability) && availability.succeeded >= ENOUGH;
-  // A run also counts as `thin` if the target does not make its main claims under this fault. Such a run still tests
-  // the other claims, so `thin` matters only if the target makes all claims.
+  const tested =
+    availability !== undefined && wasInjected(availability) && availability.succeeded >= SUCCESSES_MIN;
+  // `thin` means that the run examined too little. It is also set if the target does not make some of its claims under
+  // this fault. Such a run still tests the remaining claims, so `thin` counts only if all claims are made.
   const isThin = thin === true && availability?.claims.every((claim) => claim.claimed === 'yes') === true;
   if (!tested || untested === true || isThin) return 'not tested';
   return valid === true ? 'kept' : 'unknown';

@@ -64,25 +64,25 @@ export function writeCapPage(report: CapReport, store: string): string {
 async function measureTarget(context: Context, position: string): Promise<CapTarget | undefined> {
   const { evaluator, watch } = context;
   const { name, summary } = context.testbed.target;
-  const all = context.cells.flatMap(({ scenarios }) => scenarios);
-  const done = new Map<Scenario, MeasuredRun>();
+  const allScenarios = context.cells.flatMap(({ scenarios }) => scenarios);
+  const measuredRuns = new Map<Scenario, MeasuredRun>();
   watch.observer.watch((columns) =>
-    `${name}${position}: ${done.size} of ${all.length} runs`.slice(0, columns),
+    `${name}${position}: ${measuredRuns.size} of ${allScenarios.length} runs`.slice(0, columns),
   );
-  const queue = all.values();
-  const work = async (): Promise<void> => {
+  const queue = allScenarios.values();
+  const runWorker = async (): Promise<void> => {
     for (const scenario of queue) {
       if (watch.signal.aborted) return;
       const outcome = await unknownIfHarnessFails(evaluator.evaluate(scenario, { availability: true }));
-      done.set(scenario, { scenario, outcome });
+      measuredRuns.set(scenario, { scenario, outcome });
     }
   };
-  await Promise.all(Array.from({ length: evaluator.width }, work));
+  await Promise.all(Array.from({ length: evaluator.width }, runWorker));
   if (watch.signal.aborted) return undefined;
   const cells: CapCell[] = [];
-  for (const { family, scenarios, notApplicable: why } of context.cells) {
-    const measurements = scenarios.flatMap((scenario) => done.get(scenario) ?? []);
-    if (why !== undefined) cells.push(notApplicable(family, why));
+  for (const { family, scenarios, notApplicable: reason } of context.cells) {
+    const measurements = scenarios.flatMap((scenario) => measuredRuns.get(scenario) ?? []);
+    if (reason !== undefined) cells.push(notApplicable(family, reason));
     else
       cells.push({ ...buildCell(family, measurements), ...(await storeFirstFailure(measurements, context)) });
   }

@@ -1,7 +1,7 @@
 /**
- * Checks all of a report of etcd's robustness tests. The model alone judges the latest revision. Here the watches and
- * the reads of past revisions restrict it (checkers/models/etcd/past.ts), so that one search finds an order that fits
- * them all. If there is none, a second search with the plain model may have to tell whether they are to blame.
+ * Checks a report of etcd's robustness tests. The plain model checks only requests for the latest revision. Watches and
+ * reads of past revisions add constraints to it (checkers/models/etcd/past.ts), so that one search looks for an order
+ * that satisfies everything. If that fails, a search with the plain model shows which part is violated.
  */
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,69 +23,72 @@ import { overrule, type CheckOptions, type Judgement } from './property.ts';
 import type { CheckSource } from './reading/source.ts';
 
 /** The time for a search whose verdict is known already. Its result only describes the history. */
-const BRIEF_MS = 1000;
+const DESCRIPTION_MS = 1000;
 
 /** Checks the history, perhaps with further operations and another model. */
-type Run<Found> = (changes: {
+type RunCheck<Result> = (changes: {
   readonly added?: History;
   readonly madeModel?: ModelSource;
   readonly explain?: boolean;
   readonly limitMs?: number;
-}) => Promise<Found>;
+}) => Promise<Result>;
 
-/** Runs the check, once or twice, on a source whose model is `etcd`. */
-export async function checkEtcdReport<Found extends Judgement>(
+export async function checkEtcdReport<Result extends Judgement>(
   source: CheckSource,
   options: CheckOptions,
-  check: (source: CheckSource, options: CheckOptions) => Promise<Found>,
-): Promise<Found> {
+  check: (source: CheckSource, options: CheckOptions) => Promise<Result>,
+): Promise<Result> {
   const endMs = performance.now() + options.timeoutMs;
   const batches: History[] = [];
   for await (const batch of source.operations) batches.push(batch);
-  const run: Run<Found> = ({ added = [], madeModel, explain, limitMs = endMs - performance.now() }) =>
+  const run: RunCheck<Result> = ({ added = [], madeModel, explain, limitMs = endMs - performance.now() }) =>
     check(
       { ...source, ...defined({ madeModel }), operations: Readable.from([...batches, added]) },
       { ...options, ...defined({ explain }), timeoutMs: Math.max(1, limitMs) },
     );
   const history = batches.flat();
-  const answers = listAnswers(history);
+  const responses = listResponses(history);
   const watches = readWatches(source.path);
   const audience = new Audience(watches);
-  const past = new Past(answers, audience);
-  const broken =
+  const past = new Past(responses, audience);
+  const violation =
     watches.map(findBrokenGuarantee).find((sentence) => sentence !== undefined) ?? past.findContradiction();
-  if (broken !== undefined) return overrule(await run({ explain: false, limitMs: BRIEF_MS }), false, broken);
+  if (violation !== undefined)
+    return overrule(await run({ explain: false, limitMs: DESCRIPTION_MS }), false, violation);
 
-  const added = demandRevision(history, answers, audience.furthest?.last ?? 0);
-  const found = await (past.isEmpty ? run({}) : checkPast(past, added, run));
-  if (found.valid !== false) return countEvents(found, audience.events - (added.length === 0 ? 0 : 1));
-  if (isRefutedByRevisions(found) || answers.some(showsEmptyStart)) return found;
-  return overrule(found, 'unknown', describeUsedStore(answers));
+  const added = createRevisionRequirement(history, responses, audience.furthest?.last ?? 0);
+  const result = await (past.isEmpty ? run({}) : checkPast(past, added, run));
+  // The search has counted the added operation, which is not one of the user's.
+  const addedCount = added.length === 0 ? 0 : 1;
+  if (result.valid !== false) return addWatchEvents(result, audience.events - addedCount);
+  // The model starts with an empty store. If the real store did not, the violation may be false.
+  if (isRefutedByRevisions(result) || responses.some(showsEmptyStart)) return result;
+  return overrule(result, 'unknown', describeUsedStore(responses));
 }
 
-async function checkPast<Found extends Judgement>(
+async function checkPast<Result extends Judgement>(
   past: Past,
   added: History,
-  run: Run<Found>,
-): Promise<Found> {
-  const found = await run({ added, madeModel: past.restrictModel(), explain: false });
-  if (found.valid !== false) return found;
-  if (past.isToBlame) return overrule(found, false, past.explainFailure());
+  run: RunCheck<Result>,
+): Promise<Result> {
+  const result = await run({ added, madeModel: past.restrictModel(), explain: false });
+  if (result.valid !== false) return result;
+  if (past.isToBlame) return overrule(result, false, past.explainFailure());
   const plain = await run({});
   if (plain.valid === false) return plain;
-  return overrule(found, false, plain.valid === true ? past.explainFailure() : NO_ORDER);
+  return overrule(result, false, plain.valid === true ? past.explainFailure() : NO_ORDER);
 }
 
-function describeUsedStore(answers: readonly Answer[]): string {
-  const first = answers.map(findRevision).find((revision) => revision > 0);
-  const sign = first === undefined ? '' : `: the first response has revision ${first}`;
+function describeUsedStore(responses: readonly Answer[]): string {
+  const first = responses.map(findRevision).find((revision) => revision > 0);
+  const detail = first === undefined ? '' : `: the first response has revision ${first}`;
   return (
-    `The store may not have been empty at the start${sign}. The history does not fit an empty store. Start the ` +
+    `The store may not have been empty at the start${detail}. The history does not fit an empty store. Start the ` +
     'test with an empty store, and with a read, which returns revision 1.'
   );
 }
 
-/** None unless the path is a directory. Throws a UsageError that names the line of a malformed watch. */
+/** Returns no watches unless the path is a directory. Throws a UsageError with the line of a malformed watch. */
 function readWatches(path: string): Watch[] {
   const files = globSync('client-*/watch.json', { cwd: path }).sort();
   return files.flatMap((file) => {
@@ -93,9 +96,9 @@ function readWatches(path: string): Watch[] {
     const text = readText(source.name);
     const reader = new JsonReader(text, (line, why) => source.malformed(line, why));
     const watches: Watch[] = [];
-    for (let line = 1, counted = 0; reader.skip() < text.length;) {
-      line += newlinesIn(text.slice(counted, reader.position));
-      counted = reader.position;
+    for (let line = 1, countedUpTo = 0; reader.skip() < text.length;) {
+      line += newlinesIn(text.slice(countedUpTo, reader.position));
+      countedUpTo = reader.position;
       const value = reader.form();
       try {
         watches.push(readWatch(value, `${file}:${line}`));
@@ -111,29 +114,33 @@ function readWatches(path: string): Watch[] {
 }
 
 /** Throws a UsageError that names a malformed operation. */
-function listAnswers(history: History): Answer[] {
+function listResponses(history: History): Answer[] {
   return pairCalls(history).flatMap(({ invoke: { index, f, value }, completion }) => {
     if (completion?.type !== 'ok' || !isJsonObject(completion.value)) return [];
-    const answer = { index, f, argument: value, result: completion.value };
+    const response = { index, f, argument: value, result: completion.value };
     try {
-      if (f === 'range' || f === 'txn') requestOf(answer);
-      responseOf(answer);
+      if (f === 'range' || f === 'txn') requestOf(response);
+      responseOf(response);
     } catch (error) {
       throw error instanceof UsageError ? new UsageError(`operation ${index}: ${error.message}`) : error;
     }
-    return [answer];
+    return [response];
   });
 }
 
-const findRevision = (answer: Answer): number => responseOf(answer)?.revision ?? 0;
+const findRevision = (response: Answer): number => responseOf(response)?.revision ?? 0;
 
 /**
- * A watch may have seen later revisions than any response, made by writes that timed out. A search would leave those
- * writes out, so a last operation demands them.
+ * A watch may have seen a later revision than any response, created by a write that timed out. The search would be free
+ * to omit that write, so this adds a final operation that requires the store to have reached the revision.
  */
-function demandRevision(history: History, answers: readonly Answer[], revision: number): Operation[] {
+function createRevisionRequirement(
+  history: History,
+  responses: readonly Answer[],
+  revision: number,
+): Operation[] {
   const last = history.at(-1);
-  if (last === undefined || revision <= 1 || answers.some((answer) => findRevision(answer) >= revision))
+  if (last === undefined || revision <= 1 || responses.some((response) => findRevision(response) >= revision))
     return [];
   const process =
     history.filter(isClient).reduce((highest, entry) => Math.max(highest, entry.process), 0) + 1;
@@ -145,8 +152,8 @@ function demandRevision(history: History, answers: readonly Answer[], revision: 
 }
 
 /** Only an empty store has revision 1, and its first put makes revision 2. */
-function showsEmptyStart(answer: Answer): boolean {
-  return findRevision(answer) === 1 || listWritten(answer).some(({ revision }) => revision === 2);
+function showsEmptyStart(response: Answer): boolean {
+  return findRevision(response) === 1 || listWritten(response).some(({ revision }) => revision === 2);
 }
 
 /** Two responses that contradict each other are wrong, however the store began. */
@@ -155,11 +162,11 @@ function isRefutedByRevisions({ result }: Judgement): boolean {
   return keys.some(({ valid, by }) => valid === false && by === revisionMonitor.name);
 }
 
-function countEvents<Found extends Judgement>(found: Found, events: number): Found {
-  const { examined } = found;
-  if (examined === undefined || examined.judged === 0 || events <= 0) return found;
+function addWatchEvents<Result extends Judgement>(result: Result, events: number): Result {
+  const { examined } = result;
+  if (examined === undefined || examined.judged === 0 || events <= 0) return result;
   return {
-    ...found,
+    ...result,
     examined: { ...examined, judged: examined.judged + events, what: 'responses and watch events' },
   };
 }

@@ -26,7 +26,6 @@ const ORDER_SHOWN = 24;
 const ALGORITHMS_NAMED = 3;
 const OPERATION_COLUMNS = ['', 'process', 'operation', 'index', ''];
 
-/** What there is to print about one history. */
 export interface Description {
   /** One sentence: what was checked, and the result. */
   readonly summary: string;
@@ -40,15 +39,15 @@ export interface Description {
 }
 
 export function describeLinearizability(result: LinearizableResult): Description {
-  const wrong = wrongKeys(result);
+  const failedKeys = wrongKeys(result);
   const measured = describeCost(result);
   return {
     summary: summaryOf(result),
     measured,
     brief: `(model ${result.model}, ${result.operations} operations, ${measured})`,
-    proof: result.why === null ? describeProof(wrong) : undefined,
+    proof: result.why === null ? describeProof(failedKeys) : undefined,
     evidence: () => [
-      ...(result.why === null ? describeFirstViolation(wrong) : ['', `${result.why}.`]),
+      ...(result.why === null ? describeFirstViolation(failedKeys) : ['', `${result.why}.`]),
       ...(result.valid === true ? describeWitness(result.keys) : []),
     ],
   };
@@ -56,32 +55,31 @@ export function describeLinearizability(result: LinearizableResult): Description
 
 function describeCost({ keys, algorithm, configurations, tookMs }: LinearizableResult): string {
   const isKeyed = keys.length > 1 || keys.at(0)?.key !== null;
-  const parts = isKeyed ? `${keys.length} ${keys.length === 1 ? 'key' : 'keys'}, ` : '';
-  const by = [...new Set(keys.map((key) => key.by))].filter((name) => name !== '');
-  const who = by.length === 0 ? algorithm : by.slice(0, ALGORITHMS_NAMED).join(', ');
+  const keyCount = isKeyed ? `${keys.length} ${keys.length === 1 ? 'key' : 'keys'}, ` : '';
+  const used = [...new Set(keys.map((key) => key.by))].filter((name) => name !== '');
+  const algorithms = used.length === 0 ? algorithm : used.slice(0, ALGORITHMS_NAMED).join(', ');
   const tried = configurations === 0 ? '' : `: ${plural(configurations, 'configuration')}`;
-  return `${parts}${formatDuration(tookMs)}, ${who}${tried}`;
+  return `${keyCount}${formatDuration(tookMs)}, ${algorithms}${tried}`;
 }
 
 /** One sentence and a small table for the first violation. Undefined if the search found no such short proof. */
-function describeProof(wrong: readonly KeyResult[]): string[] | undefined {
-  const first = wrong.at(0);
+function describeProof(failedKeys: readonly KeyResult[]): string[] | undefined {
+  const first = failedKeys.at(0);
   if (first?.diagnosis === undefined || first.core.length === 0 || first.core.length > ROWS_SHOWN)
     return undefined;
   const problem = problemOf(first);
   return [
     '',
     [`${problem.title}.`, ...leadLines(problem)].join(' '),
-    ...formatOperations(first.core.map((operation) => row('✗', operation))),
+    ...formatOperations(first.core.map((operation) => toRow('✗', operation))),
     '',
     'Add --verbose for the full explanation.',
   ];
 }
 
-/** The first key with a violation, and the names of some others. */
-function describeFirstViolation(wrong: readonly KeyResult[]): string[] {
-  if (wrong.length === 0) return [];
-  const [first, ...others] = wrong;
+function describeFirstViolation(failedKeys: readonly KeyResult[]): string[] {
+  if (failedKeys.length === 0) return [];
+  const [first, ...others] = failedKeys;
   const lines = [...formatProblem(problemOf(first)), ...describeSearch(first)];
   if (others.length === 0) return lines;
   const named = others.slice(0, KEYS_NAMED).map(({ key }) => show(key));
@@ -98,36 +96,32 @@ function describeSearch({ explained, last, stuck, state, core, diagnosis }: KeyR
   // If the step budget cut the order short, its end tells us nothing about the culprit.
   const isCutShort =
     diagnosis !== undefined && !stuck.some(({ invoked }) => invoked === diagnosis.culprit.invoked);
-  const few = core.length > ROWS_SHOWN ? [] : core.map((operation) => row('✗', operation));
-  const more = explained - last.length;
-  const end = [
-    ...(more > 0 ? [['', '…', `${more} earlier operations`]] : []),
-    ...last.map((operation) => row('✓', operation)),
-    ...(last.length + stuck.length > 0 ? [['', '', `= ${state}`]] : []),
-    ...stuck.map((operation) => row('✗', operation, operation.why)),
-  ];
-  return [
-    ...(few.length === 0
-      ? []
-      : ['', '  These operations have no valid order:', ...formatTable(OPERATION_COLUMNS, ...few)]),
-    ...(end.length === 0 || isCutShort
-      ? []
-      : ['', '  Where the longest valid order ends:', ...formatTable(OPERATION_COLUMNS, ...end)]),
-  ];
+  const lines: string[] = [];
+  if (core.length > 0 && core.length <= ROWS_SHOWN) {
+    const coreRows = core.map((operation) => toRow('✗', operation));
+    lines.push('', '  These operations have no valid order:', ...formatTable(OPERATION_COLUMNS, ...coreRows));
+  }
+  const orderRows = last.map((operation) => toRow('✓', operation));
+  if (explained > last.length) orderRows.unshift(['', '…', `${explained - last.length} earlier operations`]);
+  if (last.length + stuck.length > 0) orderRows.push(['', '', `= ${state}`]);
+  orderRows.push(...stuck.map((operation) => toRow('✗', operation, operation.why)));
+  if (orderRows.length > 0 && !isCutShort)
+    lines.push('', '  Where the longest valid order ends:', ...formatTable(OPERATION_COLUMNS, ...orderRows));
+  return lines;
 }
 
 /** Shows a valid order of the first key that has one. Results hold orders only if the user asked for them. */
 function describeWitness(keys: readonly KeyResult[]): string[] {
   const first = keys.find(({ linearization }) => linearization.length > 0);
   if (first === undefined) return [];
-  const of = first.key === null ? '' : ` of key ${show(first.key)}`;
-  return [orderLine(of, first.linearization, keys.length > 1)];
+  const keySuffix = first.key === null ? '' : ` of key ${show(first.key)}`;
+  return [formatOrder(keySuffix, first.linearization, keys.length > 1)];
 }
 
-function orderLine(of: string, order: readonly number[], isOneOfSeveral: boolean): string {
+function formatOrder(keySuffix: string, order: readonly number[], isOneOfSeveral: boolean): string {
   const shown = order.slice(0, ORDER_SHOWN).join(' ');
   const more = isOneOfSeveral || order.length > ORDER_SHOWN ? ' …  (--json has all)' : '';
-  return `  Order${of}, by indices of invocations: ${shown}${more}`;
+  return `  Order${keySuffix}, by indices of invocations: ${shown}${more}`;
 }
 
 /** Evidence of a check for sequential consistency. `witness`: the user asked for an order. */
@@ -135,21 +129,21 @@ export function describeSequential(
   { cycle, garbage, stuck, valid, order }: SequentialResult,
   witness: boolean,
 ): readonly string[] {
-  if (valid === true) return witness && order.length > 0 ? [orderLine('', order, false)] : [];
+  if (valid === true) return witness && order.length > 0 ? [formatOrder('', order, false)] : [];
   if (valid === 'unknown')
     return ['', `The longest valid order that was found has ${order.length} operations.`];
-  if (garbage !== null) return formatOperations([row('✗', garbage, 'no operation wrote this value')]);
+  if (garbage !== null) return formatOperations([toRow('✗', garbage, 'no operation wrote this value')]);
   if (cycle.length === 0)
-    return formatOperations(stuck.map((operation) => row('✗', operation, 'cannot come next')));
+    return formatOperations(stuck.map((operation) => toRow('✗', operation, 'cannot come next')));
   return formatOperations(
     cycle.map(({ before, after, reason, read }) => {
       const by = read === null ? reason : `${reason}, by ${formatOperation(read)}`;
-      return row('↻', before, `before ${formatOperation(after)}: ${by}`);
+      return toRow('↻', before, `before ${formatOperation(after)}: ${by}`);
     }),
   );
 }
 
-const KEPT = { true: 'holds', false: 'VIOLATED', unknown: 'unknown' } as const;
+const GUARANTEE_VERDICTS = { true: 'holds', false: 'VIOLATED', unknown: 'unknown' } as const;
 
 export function describeSessions(result: SessionResult): readonly string[] {
   const names = Object.keys(result.guarantees) as Guarantee[];
@@ -157,7 +151,7 @@ export function describeSessions(result: SessionResult): readonly string[] {
   const rows = result.conflicts.at(0)?.cycle.flatMap(({ before, after, guarantee, operations: by }) => {
     const why = `so ${show(before)} before ${show(after)}: ${guarantee ?? 'the first value comes first'}`;
     if (by.length === 0) return [['↻', '', '', '', why]];
-    return by.map((operation, place) => row('↻', operation, place === by.length - 1 ? why : ''));
+    return by.map((operation, place) => toRow('↻', operation, place === by.length - 1 ? why : ''));
   });
   return [
     '',
@@ -174,33 +168,33 @@ function describeGuarantee(guarantee: Guarantee, { guarantees, conflicts }: Sess
   const together = conflicts.filter((conflict) => conflict.guarantees.includes(guarantee));
   const others = new Set(together.flatMap((conflict) => conflict.guarantees));
   others.delete(guarantee);
-  if (valid === false || others.size === 0) return KEPT[`${valid}`];
+  if (valid === false || others.size === 0) return GUARANTEE_VERDICTS[`${valid}`];
   return `conflicts with ${[...others].join(', ')}`;
 }
 
 export function describeTwoAtomicity({ keys }: TwoAtomicityResult): readonly string[] {
-  const wrong = keys.filter(({ conflict }) => conflict.length > 0);
+  const failedKeys = keys.filter(({ conflict }) => conflict.length > 0);
   const lines: string[] = [];
-  if (wrong.length > 0) {
-    const [{ key, conflict }] = wrong;
+  if (failedKeys.length > 0) {
+    const [{ key, conflict }] = failedKeys;
     const name = key === null ? 'The history' : `Key ${show(key)}`;
     lines.push('', `${name}: these values cannot be ordered.`, ...formatZones(conflict));
   }
-  if (wrong.length > 1) lines.push(`  The check also fails for ${wrong.length - 1} more keys.`);
+  if (failedKeys.length > 1) lines.push(`  The check also fails for ${failedKeys.length - 1} more keys.`);
   return [...lines, ...formatUnwritten(keys.flatMap(({ garbage }) => garbage))];
 }
 
-/** Evidence of how stale reads were, the stalest key first. */
 export function describeStaleness({ keys }: StalenessResult): readonly string[] {
   const stale = keys.filter(({ deltaNs }) => deltaNs !== null && deltaNs > 0);
   stale.sort((a, b) => (b.deltaNs ?? 0) - (a.deltaNs ?? 0));
   const worst = stale.at(0);
   const lines: string[] = [];
   if (worst !== undefined) {
-    const who = worst.key === null ? 'Reads were stale' : `Reads of key ${show(worst.key)} were the stalest`;
+    const subject =
+      worst.key === null ? 'Reads were stale' : `Reads of key ${show(worst.key)} were the stalest`;
     lines.push(
       '',
-      `${who}, by ${formatStaleness(worst)}, as these two values show:`,
+      `${subject}, by ${formatStaleness(worst)}, as these two values show:`,
       ...formatZones(worst.conflict ?? []),
     );
   }
@@ -235,18 +229,17 @@ function formatZones(versions: readonly ZoneEvidence[]): string[] {
 }
 
 function formatUnwritten(reads: readonly OperationEvidence[]): string[] {
-  return formatOperations(reads.map((read) => row('✗', read, 'read before any write of this value began')));
+  return formatOperations(reads.map((read) => toRow('✗', read, 'read before any write of this value began')));
 }
 
 const PROBLEMS_SHOWN = 5;
 
-/** The first problems that a checker for a workload found. */
-export function describeProblems({ problems: found, summary }: Verdict): readonly string[] {
+export function describeProblems({ problems: allProblems, summary }: Verdict): readonly string[] {
   // The summary of a withheld verdict already contains its problem.
-  const all = found.filter(({ explanation }) => explanation !== summary);
-  const more = all.length - PROBLEMS_SHOWN;
+  const problems = allProblems.filter(({ explanation }) => explanation !== summary);
+  const more = problems.length - PROBLEMS_SHOWN;
   return [
-    ...all.slice(0, PROBLEMS_SHOWN).flatMap(formatProblem),
+    ...problems.slice(0, PROBLEMS_SHOWN).flatMap(formatProblem),
     ...(more > 0 ? ['', `… and ${more} more; --json lists them.`] : []),
   ];
 }
@@ -265,8 +258,7 @@ function truncateRows(rows: readonly string[][]): readonly string[][] {
   return more <= 0 ? rows : [...rows.slice(0, ROWS_SHOWN), ['…', `${more} more`]];
 }
 
-/** Mark, process, operation, indices and a remark. */
-function row(mark: string, operation: OperationEvidence, remark = ''): string[] {
+function toRow(mark: string, operation: OperationEvidence, remark = ''): string[] {
   return [mark, String(operation.process), operation.text, formatIndices(operation), remark];
 }
 

@@ -1,10 +1,7 @@
 /**
- * Finds what `splitbrain check` has to check: named files, standard input, run directories, and the histories in other
- * directories or behind patterns that the shell did not expand.
- *
- * A named file is always checked, or the user learns why not. In a directory, files without a history are only
- * counted, because logs, verdicts and notes lie beside histories everywhere. A run of Jepsen or Maelstrom keeps its
- * history several times: as EDN, as text, in its log, and once more for each key. Only one of these is checked.
+ * Finds what `splitbrain check` has to check: named files, standard input, and the histories in directories or behind
+ * glob patterns. A named file is always checked. In a directory, files without a history are skipped, because logs and
+ * notes often lie beside histories. A Jepsen run has several copies of its history, and only one is checked.
  */
 import { existsSync, type Dirent } from 'node:fs';
 import { glob, readdir } from 'node:fs/promises';
@@ -24,17 +21,16 @@ export interface CheckJob {
   readonly bytes: number;
 }
 
-/** All jobs, in the order of the command's arguments. */
 export interface FoundJobs {
   readonly jobs: readonly CheckJob[];
   readonly skipped: number;
 }
 
-const PATTERN = /[*?[{]/;
+const GLOB_CHARACTERS = /[*?[{]/;
 
 /**
- * Finds what to check. `asRuns`: whether run directories are checked as runs; otherwise only their histories are.
- * Throws a UsageError for a directory or pattern without any history.
+ * Returns the jobs in the order of the paths. Without `asRuns`, only the history of a run directory is checked. Throws
+ * a UsageError for a directory or pattern without any history.
  */
 export async function findJobs(
   paths: readonly string[],
@@ -45,13 +41,14 @@ export async function findJobs(
   let skipped = 0;
   for (const path of paths) {
     const stats = await tryStat(path);
-    if (!(stats?.isDirectory() ?? PATTERN.test(path))) {
+    const isPattern = stats === undefined && GLOB_CHARACTERS.test(path);
+    if (!isPattern && stats?.isDirectory() !== true) {
       jobs.push({ path, kind: 'history', bytes: stats?.size ?? 0 });
       continue;
     }
     const before = { jobs: jobs.length, skipped };
-    for await (const { isCertain, ...job } of stats === undefined ? expandPattern(path) : walk(path)) {
-      if (isCertain || mayHoldHistory(job.path, fields))
+    for await (const { isRecognized, ...job } of isPattern ? expandPattern(path) : walk(path)) {
+      if (isRecognized || mayHoldHistory(job.path, fields))
         jobs.push(asRuns ? job : { ...job, kind: 'history' });
       else skipped++;
     }
@@ -64,8 +61,8 @@ export async function findJobs(
   return { jobs, skipped };
 }
 
-/** `isCertain`: it is a run, so its content need not be sniffed. */
-type Candidates = AsyncGenerator<CheckJob & { readonly isCertain: boolean }>;
+/** `isRecognized` marks a run, which is known to have a history without a look at its content. */
+type Candidates = AsyncGenerator<CheckJob & { readonly isRecognized: boolean }>;
 
 async function* walk(directory: string): Candidates {
   const run = await findRun(directory);
@@ -76,7 +73,7 @@ async function* walk(directory: string): Candidates {
       path: directory,
       kind: run.recordedBy === 'splitbrain' ? 'run' : 'history',
       bytes,
-      isCertain: true,
+      isRecognized: true,
     };
     return;
   }
@@ -86,19 +83,18 @@ async function* walk(directory: string): Candidates {
     // Links to directories are not followed: store/latest leads to a run that is in the store anyway.
     if (entry.isDirectory()) yield* walk(path);
     else if (stats?.isFile() ?? entry.isFile())
-      yield { path, kind: 'history', bytes: stats?.size ?? 0, isCertain: false };
+      yield { path, kind: 'history', bytes: stats?.size ?? 0, isRecognized: false };
   }
 }
 
 async function* expandPattern(pattern: string): Candidates {
-  const matches: string[] = [];
-  for await (const match of glob(pattern)) matches.push(match);
+  const matches = await Array.fromAsync(glob(pattern));
   for (const path of matches.sort()) {
     const stats = await tryStat(path);
-    const isCertain = isJepsenTest(path);
+    const isRecognized = isJepsenTest(path);
     if (stats?.isDirectory() === true) yield* walk(path);
-    else if (isCertain || stats?.isFile() === true)
-      yield { path, kind: 'history', bytes: stats?.size ?? 0, isCertain };
+    else if (isRecognized || stats?.isFile() === true)
+      yield { path, kind: 'history', bytes: stats?.size ?? 0, isRecognized };
   }
 }
 
@@ -109,7 +105,7 @@ function mayHoldHistory(path: string, fields: FieldNames | undefined): boolean {
 
 /** The path of the history, if this is the directory of one of our runs. */
 async function findOwnHistory(directory: string): Promise<string | undefined> {
-  // The check of a plain file loads nothing of the store.
+  // Imported late, so that the check of a plain file does not load the store's modules.
   const { isRunDirectory, RUN_FILES } = await import('../../store/directory.ts');
   return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
 }
@@ -124,22 +120,24 @@ export interface HistoryFile {
 
 /** Jepsen's binary files with a whole test. */
 const JEPSEN_TESTS = ['test.jepsen', 'test.fressian'];
-const JEPSEN_SIGNS = [...JEPSEN_TESTS, 'results.edn', 'jepsen.log'];
+const JEPSEN_MARKER_FILES = [...JEPSEN_TESTS, 'results.edn', 'jepsen.log'];
 /** The copies of a history in a run of Jepsen, the most complete first. */
 const JEPSEN_HISTORIES = ['history.edn', 'history.edn.gz', 'history.txt', 'history.txt.gz'];
 
 const isJepsenTest = (path: string): boolean => JEPSEN_TESTS.includes(basename(path));
 
-/** The history of the run in this directory. Undefined if the directory is no run. */
+/** Undefined if the directory is not a run of splitbrain, Jepsen or etcd. */
 async function findRun(directory: string): Promise<HistoryFile | undefined> {
-  const own = await findOwnHistory(directory);
-  if (own !== undefined) return { file: own, recordedBy: 'splitbrain' };
+  const ownHistory = await findOwnHistory(directory);
+  if (ownHistory !== undefined) return { file: ownHistory, recordedBy: 'splitbrain' };
   const names = (await listDirectory(directory)).map(({ name }) => name);
   const copies = JEPSEN_HISTORIES.filter((name) => names.includes(name));
-  const isJepsens =
-    JEPSEN_SIGNS.some((name) => names.includes(name)) ||
-    (copies.length === names.length && (copies.length > 1 || findWorkload(directory) !== undefined));
-  if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), recordedBy: 'jepsen' };
+  const hasMarkerFile = JEPSEN_MARKER_FILES.some((name) => names.includes(name));
+  // People often keep only the histories of a run. A single history is a run only if its path names a workload.
+  const hasOnlyHistories = copies.length === names.length;
+  const isJepsenRun =
+    hasMarkerFile || (hasOnlyHistories && (copies.length > 1 || findWorkload(directory) !== undefined));
+  if (isJepsenRun && copies.length > 0) return { file: join(directory, copies[0]), recordedBy: 'jepsen' };
   const parts = names
     .filter((name) => /^client-\d+$/.test(name))
     .map((name) => join(directory, name, 'operations.json'))
@@ -159,11 +157,11 @@ export async function locateHistory(path: string): Promise<HistoryFile> {
       `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run next to it`,
     );
   }
-  const isOwn = basename(path).startsWith('history.') && (await findOwnHistory(dirname(path))) === join(path);
-  return { file: path, ...(isOwn && { recordedBy: 'splitbrain' }) };
+  const isOwnHistory =
+    basename(path).startsWith('history.') && (await findOwnHistory(dirname(path))) === join(path);
+  return { file: path, ...(isOwnHistory && { recordedBy: 'splitbrain' }) };
 }
 
-/** `1 file`, `12 files`. */
 export function formatFileCount(count: number): string {
   return `${count} ${count === 1 ? 'file' : 'files'}`;
 }

@@ -1,8 +1,6 @@
 /**
- * Finds mistakes in recording or reading a history that make a correct system look wrong. The search runs only after a
- * violation, and only on the first entries, which are enough to show each mistake.
- *
- * Also finds the mistakes that make a broken system look right: no write succeeded, or no value was recorded.
+ * Finds common mistakes in how a history was recorded or read. `HistoryHead` finds those that make a correct system
+ * fail, and looks only at the first entries. The other two classes find those that let a broken system pass.
  */
 import { itemsIn } from '../../../checkers/common/elements.ts';
 import { show } from '../../history/words.ts';
@@ -15,27 +13,27 @@ import { suspectBatches, suspectSets } from './reading/collections.ts';
 import { TRANSACTIONAL, type Batches, type Transform, type Subject } from './reading/transforms.ts';
 import { findWrapping, type Access, type Wrapping } from './reading/wrapped-reads.ts';
 
-interface ReadAs extends Subject {
+interface ReadingChoices extends Subject {
   readonly isInitGiven: boolean;
   readonly isKeyGiven: boolean;
   /** Whether the user said, with `--key field`, that values are to be read unchanged. */
   readonly areValuesWhole: boolean;
-  readonly isNilSettled: boolean;
+  readonly isNilMeaningGiven: boolean;
 }
 
-type Hint = (calls: readonly Call[], read: ReadAs) => string | undefined;
+type HintRule = (calls: readonly Call[], choices: ReadingChoices) => string | undefined;
 
+/** `undefined` is a check without a model, which assumes registers. */
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', 'kv', undefined];
 
 const HEAD_LENGTH = 10_000;
 
-/** Keeps the first entries of a history, and finds mistakes in them that may explain a violation. */
 export class HistoryHead implements Transform {
-  readonly #read: ReadAs;
+  readonly #choices: ReadingChoices;
   #entries: readonly Operation[] = [];
 
-  constructor(read: ReadAs) {
-    this.#read = read;
+  constructor(choices: ReadingChoices) {
+    this.#choices = choices;
   }
 
   async *apply(batches: Batches): Batches {
@@ -45,37 +43,31 @@ export class HistoryHead implements Transform {
     }
   }
 
-  /** The mistakes found, one sentence each. */
   findHints(): readonly string[] {
     const calls = pairCalls(this.#entries);
-    const all =
-      this.#read.checker === undefined
-        ? [
-            otherInitialState,
-            unsplitTuples,
-            transactions,
-            numbersAsTexts,
-            wrappedReads,
-            silentReads,
-            emptyReads,
-          ]
-        : [unsplitTuples, numbersAsTexts];
-    return all.flatMap((hint) => hint(calls, this.#read) ?? []);
+    const rules = this.#choices.checker === undefined ? MODEL_RULES : CHECKER_RULES;
+    return rules.flatMap((rule) => rule(calls, this.#choices) ?? []);
   }
 
-  get excuse(): string | undefined {
-    if (this.#read.areValuesWhole) return undefined;
+  get whyUnsureOfViolation(): string | undefined {
+    if (this.#choices.areValuesWhole) return undefined;
     const calls = pairCalls(this.#entries);
-    return suspectBatches(calls, this.#read) ?? suspectSets(calls);
+    return suspectBatches(calls, this.#choices) ?? suspectSets(calls);
   }
 
   findWrapping(): Wrapping | undefined {
-    return findWrappedValues(pairCalls(this.#entries), this.#read);
+    return findWrappedValues(pairCalls(this.#entries), this.#choices);
   }
 }
 
 /** Functions that change nothing. Any other function may be a write. */
-const READING: ReadonlySet<string> = new Set([...ASKING, 'contains', 'children', 'final-read', 'final-poll']);
+const READ_ONLY_FUNCTIONS: ReadonlySet<string> = new Set([
+  ...ASKING,
+  'contains',
+  'children',
+  'final-read',
+  'final-poll',
+]);
 
 /** Notices that no write succeeded. It looks at entries only up to the first one that may have changed something. */
 export class FailedWrites implements Transform {
@@ -85,12 +77,12 @@ export class FailedWrites implements Transform {
 
   async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
-      for (let at = 0; at < batch.length && !this.#hasSucceeded; at++) this.#take(batch[at]);
+      for (let at = 0; at < batch.length && !this.#hasSucceeded; at++) this.#count(batch[at]);
       yield batch;
     }
   }
 
-  get doubt(): string | undefined {
+  get whyUnsureOfPass(): string | undefined {
     if (this.#hasSucceeded || this.#invoked === 0) return undefined;
     const what =
       this.#failed === this.#invoked
@@ -102,12 +94,13 @@ export class FailedWrites implements Transform {
     );
   }
 
-  #take({ process, type, f, value }: Operation): void {
-    if (process === 'nemesis' || READING.has(f)) return;
+  #count({ process, type, f, value }: Operation): void {
+    if (process === 'nemesis' || READ_ONLY_FUNCTIONS.has(f)) return;
     const steps = hasSteps(value) ? (value as readonly (readonly Json[])[]) : undefined;
     if (steps?.every(([step]) => step === 'r') === true) return;
     const isRefused = type === 'fail' || (type === 'ok' && f === 'cas' && value === false);
     if (type === 'ok' && !isRefused) this.#hasSucceeded = true;
+    // The success of any function counts above, but the message counts only those that are known to be writes.
     if (steps === undefined && !UPDATING.has(f) && f !== 'txn') return;
     if (type === 'invoke') this.#invoked += 1;
     else if (isRefused) this.#failed += 1;
@@ -132,7 +125,7 @@ export class MissingValues implements Transform {
     }
   }
 
-  get doubt(): string | undefined {
+  get whyUnsureOfPass(): string | undefined {
     if (this.#hasValue || !this.#hasRead) return undefined;
     return (
       'No operation has an argument or a result: all are missing or empty. So the reads cannot show a violation. If ' +
@@ -170,43 +163,54 @@ function getReadElements(call: Call): readonly (Json | undefined)[] {
 
 const getKey = ({ invoke, completion }: Call): string => canonical(invoke.key ?? completion?.key ?? null);
 
-/** Suspects another initial state: before the first write ended, all operations saw one value that none had written. */
-const otherInitialState: Hint = (calls, { model, init = null, isInitGiven }) => {
-  if (isInitGiven || !REGISTERS.includes(model)) return undefined;
-  const overwritten = new Map<string, number>();
-  const written = new Map<string, number>();
-  const appended = new Map<string, number>();
+/** The values that operations read before anything can have written them, each with the index of its first read. */
+function findInitialValues(calls: readonly Call[]): Map<string, { value: Json; index: number }> {
+  const firstWriteEndByKey = new Map<string, number>();
+  const firstAppendStartByKey = new Map<string, number>();
+  const firstWriteStartByKeyAndValue = new Map<string, number>();
   for (const call of calls) {
     const { invoke, completion } = call;
-    const left = getWrittenValue(call);
     if (completion?.type === 'fail') continue;
     const key = getKey(call);
-    if (invoke.f === 'append' && !appended.has(key)) appended.set(key, invoke.index);
-    if (left === undefined) continue;
-    const done = completion?.type === 'ok' ? completion.index : Infinity;
-    overwritten.set(key, Math.min(overwritten.get(key) ?? Infinity, done));
-    const name = `${key} ${canonical(left)}`;
-    if (!written.has(name)) written.set(name, call.invoke.index);
+    if (invoke.f === 'append') firstAppendStartByKey.getOrInsert(key, invoke.index);
+    const written = getWrittenValue(call);
+    if (written === undefined) continue;
+    firstWriteStartByKeyAndValue.getOrInsert(`${key} ${canonical(written)}`, invoke.index);
+    if (completion?.type === 'ok')
+      firstWriteEndByKey.set(key, Math.min(firstWriteEndByKey.get(key) ?? Infinity, completion.index));
   }
-  const beginnings = new Map<string, { value: Json; index: number }>();
+  const isBefore = (index: number | undefined, limit: number): boolean =>
+    index !== undefined && index < limit;
+  const values = new Map<string, { value: Json; index: number }>();
   for (const call of calls) {
+    const { invoke, completion } = call;
     const value = getReadValue(call);
-    if (value === undefined || (overwritten.get(getKey(call)) ?? Infinity) < call.invoke.index) continue;
+    if (value === undefined || completion === undefined) continue;
+    const key = getKey(call);
+    const wasOverwritten = isBefore(firstWriteEndByKey.get(key), invoke.index);
     // Appends build values that no single operation wrote.
-    if ((appended.get(getKey(call)) ?? Infinity) < (call.completion?.index ?? 0)) continue;
-    const wroteAt = written.get(`${getKey(call)} ${canonical(value)}`) ?? Infinity;
-    if (wroteAt < (call.completion?.index ?? 0) || beginnings.has(canonical(value))) continue;
-    beginnings.set(canonical(value), { value, index: call.invoke.index });
+    const mayBeAppended = isBefore(firstAppendStartByKey.get(key), completion.index);
+    const mayBeWritten = isBefore(
+      firstWriteStartByKeyAndValue.get(`${key} ${canonical(value)}`),
+      completion.index,
+    );
+    if (!wasOverwritten && !mayBeAppended && !mayBeWritten)
+      values.getOrInsert(canonical(value), { value, index: invoke.index });
   }
-  if (beginnings.size !== 1) return undefined;
-  const [{ value, index }] = beginnings.values();
+  return values;
+}
+
+const suspectOtherInitialState: HintRule = (calls, { model, init = null, isInitGiven }) => {
+  if (isInitGiven || !REGISTERS.includes(model)) return undefined;
+  const candidates = findInitialValues(calls);
+  if (candidates.size !== 1) return undefined;
+  const [{ value, index }] = candidates.values();
   if (equal(value, init)) return undefined;
   const remedy = `if that is the initial value, add --init ${formatForShell(value)}`;
   return `operation ${index} found ${show(value)} before any operation had written it; ${remedy}`;
 };
 
-/** Suspects that values are pairs of key and value, though no read names a key. */
-const unsplitTuples: Hint = (calls, { model, isKeyGiven }) => {
+const suspectKeyValuePairs: HintRule = (calls, { model, isKeyGiven }) => {
   if (isKeyGiven || TRANSACTIONAL.includes(model) || calls.some(({ invoke }) => invoke.key !== undefined)) {
     return undefined;
   }
@@ -223,7 +227,7 @@ const unsplitTuples: Hint = (calls, { model, isKeyGiven }) => {
   );
 };
 
-const transactions: Hint = (calls, { model }) => {
+const suspectTransactions: HintRule = (calls, { model }) => {
   const areTransactions = calls.every(({ invoke: { value } }) => value !== null && isTransaction(value));
   if (calls.length === 0 || !areTransactions || TRANSACTIONAL.includes(model)) return undefined;
   return (
@@ -232,8 +236,8 @@ const transactions: Hint = (calls, { model }) => {
   );
 };
 
-/** Suspects that numbers were written and read back as text. Many stores return text for every value. */
-const numbersAsTexts: Hint = (calls) => {
+/** Many stores return a string for every value. */
+const suspectNumbersAsStrings: HintRule = (calls) => {
   const written = new Set(calls.map((call) => getWrittenValue(call) ?? getAddedElement(call)));
   for (const text of calls.flatMap((call) => getReadElements(call))) {
     if (typeof text !== 'string' || written.has(text) || !written.has(Number(text))) continue;
@@ -249,35 +253,44 @@ function findWrappedValues(calls: readonly Call[], { model, checker }: Subject):
   if (checker !== undefined || !REGISTERS.includes(model)) return undefined;
   const listAccesses = (getValue: (call: Call) => Json | undefined, among: readonly Call[]): Access[] =>
     among.map((call) => ({ call, value: getValue(call) ?? null })).filter(({ value }) => value !== null);
-  const happened = calls.filter(({ completion }) => completion?.type !== 'fail');
+  const unfailedCalls = calls.filter(({ completion }) => completion?.type !== 'fail');
   const reads = calls.filter(({ invoke }) => ASKING.has(invoke.f));
-  return findWrapping(listAccesses(getWrittenValue, happened), listAccesses(getReadValue, reads));
+  return findWrapping(listAccesses(getWrittenValue, unfailedCalls), listAccesses(getReadValue, reads));
 }
 
-const wrappedReads: Hint = (calls, read) => {
-  const wrapping = findWrappedValues(calls, read);
+const suspectWrappedReads: HintRule = (calls, choices) => {
+  const wrapping = findWrappedValues(calls, choices);
   return wrapping && `${wrapping.mismatch}; record only the value as the result of a read`;
 };
 
 /** Suspects that a read of nil means "unknown", as in Jepsen, because the object did not begin as nil. */
-const silentReads: Hint = (calls, { init = null, model, isNilSettled }) => {
+const suspectNilMeansUnknown: HintRule = (calls, { init = null, model, isNilMeaningGiven }) => {
   const applies = model === 'counter' || (init !== null && REGISTERS.includes(model));
-  if (isNilSettled || !applies || !calls.some((call) => getReadValue(call) === null)) return undefined;
+  if (isNilMeaningGiven || !applies || !calls.some((call) => getReadValue(call) === null)) return undefined;
   return (
     'reads of nil were checked as if they had found no value; ' +
     "if nil means that the client learned nothing, as in Jepsen's histories, add --nil-reads unknown"
   );
 };
 
-/** Suspects that the results of reads are in another field, because every read found nil. */
-const emptyReads: Hint = (calls) => {
+const suspectMissingResults: HintRule = (calls) => {
   const found = calls.map(getReadValue).filter((value) => value !== undefined);
   const isWritten = calls.some((call) => (getWrittenValue(call) ?? null) !== null);
   if (!isWritten || found.length === 0 || found.some((value) => value !== null)) return undefined;
   return 'every read found nil; if the reads had results, name their field with --field output=<name>';
 };
 
-/** The value in the form that a user types in a shell. */
+const MODEL_RULES = [
+  suspectOtherInitialState,
+  suspectKeyValuePairs,
+  suspectTransactions,
+  suspectNumbersAsStrings,
+  suspectWrappedReads,
+  suspectNilMeansUnknown,
+  suspectMissingResults,
+];
+const CHECKER_RULES = [suspectKeyValuePairs, suspectNumbersAsStrings];
+
 function formatForShell(value: Json): string {
   if (value === null) return 'nil';
   const text = JSON.stringify(value);

@@ -12,8 +12,8 @@ import type { Description } from './evidence.ts';
 import type { Judgement, Property } from './property.ts';
 
 /** A history of up to this many steps is also checked for the levels that the user did not name, for a short time. */
-const SMALL_STEPS = 20_000;
-const OTHERS_MS = 2000;
+const SMALL_HISTORY_STEPS = 20_000;
+const OTHER_LEVELS_MS = 2000;
 
 export const isolationProperty: Property = {
   adjective: 'isolated as asked',
@@ -33,13 +33,13 @@ export const isolationProperty: Property = {
     const { judgeTransactions, recordSteps, recordTransactions } =
       await import('../../../checkers/isolation/index.ts');
     const { readSteps, format } = source;
-    // Plume's 0 is read as nil.
+    // The reader of Plume's format turns the value 0 into nil, so the initial value must be turned too.
     const init = format === 'plume' && source.init === 0 ? null : source.init;
     const recorded = await (readSteps === undefined
       ? recordTransactions(source.operations, { init })
       : recordSteps(readSteps, { init }));
-    const othersMs = recorded.transactions.steps.key.length > SMALL_STEPS ? 0 : OTHERS_MS;
-    requireTransactions(assume?.transactionOrder ?? [], recorded.transactions.length);
+    const othersMs = recorded.transactions.steps.key.length > SMALL_HISTORY_STEPS ? 0 : OTHER_LEVELS_MS;
+    assertTransactionsExist(assume?.transactionOrder ?? [], recorded.transactions.length);
     const result = judgeTransactions(recorded, {
       ...(levels !== undefined && { consistency: levels, othersMs }),
       ...defined({ anomalies, assume }),
@@ -62,7 +62,8 @@ export const isolationProperty: Property = {
     const isEmpty = valid === 'unknown' && examined.judged === 0;
     const summary = isEmpty ? `${result.summary} ${examined.remedy ?? ''}` : result.summary;
     const measured = `${plural(transactions, 'transaction')}, ${formatDuration(tookMs)}`;
-    const why = valid === 'unknown' ? summary : valid ? '' : joinTitles(findReasons(result));
+    const violations = valid === false ? joinTitles(findReasons(result)) : '';
+    const why = valid === 'unknown' ? summary : violations;
     return {
       summary,
       measured,
@@ -72,8 +73,7 @@ export const isolationProperty: Property = {
   },
 };
 
-/** Throws a UsageError if the user names a transaction that the history does not have. */
-function requireTransactions(order: readonly number[], count: number): void {
+function assertTransactionsExist(order: readonly number[], count: number): void {
   const unknown = order.find((number) => number > count);
   if (unknown === undefined) return;
   throw new UsageError(
@@ -89,8 +89,7 @@ function suggestInit({ valid, kind, anomalies }: IsolationResult, init: Json = n
   ];
 }
 
-/** How many anomalies are explained. */
-const SHOWN = 3;
+const ANOMALIES_SHOWN = 3;
 
 interface Reason {
   readonly title: string;
@@ -100,24 +99,23 @@ interface Reason {
 /** The reasons for the verdict. For a history that passes, the reasons why it misses the next stronger levels. */
 function findReasons({ valid, anomalies, violated }: IsolationResult): readonly Reason[] {
   const forbidden = anomalies.filter(({ isForbidden }) => isForbidden);
-  const reasons: readonly Reason[] = forbidden.map(({ name, count, examples: [example] }) => {
+  const violations: readonly Reason[] = forbidden.map(({ name, count, examples: [example] }) => {
     return { title: count === 1 ? name : `${name}, ${formatCount(count)} times`, example };
   });
-  const others = violated.map(({ level, anomaly, example }) => ({
+  const missedLevels = violated.map(({ level, anomaly, example }) => ({
     title: `${anomaly} rules out ${level}`,
     example,
   }));
-  const all = valid === false && reasons.length > 0 ? reasons : others;
-  const seen = new Set<string>();
-  return all.filter(({ example: { explanation } }) => !seen.has(explanation) && seen.add(explanation));
+  const reasons = valid === false && violations.length > 0 ? violations : missedLevels;
+  return [...Map.groupBy(reasons, ({ example }) => example.explanation).values()].map(([first]) => first);
 }
 
 const joinTitles = (reasons: readonly Reason[]): string => reasons.map(({ title }) => title).join('; ');
 
 function formatEvidence(reasons: readonly Reason[]): readonly string[] {
-  const others = reasons.slice(SHOWN);
+  const others = reasons.slice(ANOMALIES_SHOWN);
   return [
-    ...reasons.slice(0, SHOWN).flatMap(formatReason),
+    ...reasons.slice(0, ANOMALIES_SHOWN).flatMap(formatReason),
     ...(others.length > 0 ? ['', `  Also ${joinTitles(others)}; --json lists all`] : []),
   ];
 }

@@ -11,7 +11,7 @@ import { checkFile, type Checked } from './properties.ts';
 export type CheckOutcome =
   | { readonly kind: 'history'; readonly checked: Checked; readonly report?: string }
   | { readonly kind: 'run'; readonly rechecked: Rechecked; readonly text: string }
-  /** The verdict is unknown, and perhaps even the format and the property. */
+  /** The check ran out of memory, so its verdict is unknown. */
   | { readonly kind: 'ended'; readonly path: string; readonly summary: string }
   | { readonly kind: 'error'; readonly path: string; readonly message: string };
 
@@ -26,7 +26,8 @@ export async function runJob(
       const { shown, ...checked } = await checkFile(path, options, listener);
       if (shown === undefined || options.report === undefined) return { kind, checked };
       listener.onChecked?.();
-      await (await import('./page/page.ts')).writePage(options.report, checked, shown);
+      const { writePage } = await import('./page/page.ts');
+      await writePage(options.report, checked, shown);
       return { kind, checked, report: options.report };
     }
     // This loads the whole harness, which takes longer than most checks of a file.
@@ -43,7 +44,7 @@ export function errorToOutcome(path: string, error: unknown): CheckOutcome {
   if (isOutOfMemory(error))
     return { kind: 'ended', path, summary: `The check ended early: ${OUT_OF_MEMORY}.` };
   if (!(error instanceof UsageError)) throw error;
-  // A model that throws does not know the path.
+  // The errors of a model do not name the file.
   const hasPath = path === STANDARD_INPUT || error.message.includes(path);
   return { kind: 'error', path, message: hasPath ? error.message : `${path}: ${error.message}` };
 }

@@ -1,6 +1,6 @@
 /**
  * Checks the files that `splitbrain check` has found, in the calling thread or in others (placement.ts).
- * Outcomes are reported in the order of the jobs, each as early as that order allows.
+ * MaelstromOutcomes are reported in the order of the jobs, each as early as that order allows.
  */
 import { existsSync } from 'node:fs';
 import { HarnessError, UsageError } from '../../base/errors.ts';
@@ -24,13 +24,10 @@ export async function planJobs(paths: readonly string[], options: CheckOptions):
   const { model, rename, ignore, fields } = options;
   if (model !== undefined) await requireModel(model);
   if (getPropertyName(options) === 'own') await loadChecker(options.checker ?? '');
+  const isDefaultProperty = (getPropertyName(options) ?? 'linearizable') === 'linearizable';
+  const changesReading = [model, rename, ignore, fields].some((option) => option !== undefined);
   // Unless the user asks for something else, a run is checked by its own checkers.
-  const isDefault = (getPropertyName(options) ?? 'linearizable') === 'linearizable';
-  const found = await findJobs(
-    paths,
-    isDefault && (model ?? rename ?? ignore ?? fields) === undefined,
-    fields,
-  );
+  const found = await findJobs(paths, isDefaultProperty && !changesReading, fields);
   if (options.report !== undefined)
     (await import('./page/page.ts')).assertReportable(options.report, found.jobs);
   return found;
@@ -39,64 +36,69 @@ export async function planJobs(paths: readonly string[], options: CheckOptions):
 export interface JobOptions {
   readonly options: CheckOptions;
   readonly progress: CheckProgress;
-  /** Called with each outcome, in order. */
   readonly onOutcome: (outcome: CheckOutcome) => void;
 }
 
-/** Does all jobs. Rejects only for a failure of the harness. */
-export async function runJobs(jobs: readonly CheckJob[], how: JobOptions): Promise<void> {
-  const { options, progress, onOutcome } = how;
+/** Rejects only for a failure of the harness. */
+export async function runJobs(
+  jobs: readonly CheckJob[],
+  { options, progress, onOutcome }: JobOptions,
+): Promise<void> {
   const outcomes = new Map<number, CheckOutcome>();
-  let due = 0;
+  let nextToReport = 0;
   const check = async (position: number, thread?: CheckThread): Promise<void> => {
     const job = jobs[position];
     progress.begin(job.path);
     const listener = { onProgress: progress.reporter(job.path) };
     outcomes.set(position, await (thread?.run(job) ?? runJob(job, options, listener)));
-    for (let outcome = outcomes.get(due); outcome !== undefined; outcome = outcomes.get(++due)) {
-      outcomes.delete(due);
+    for (
+      let outcome = outcomes.get(nextToReport);
+      outcome !== undefined;
+      outcome = outcomes.get(++nextToReport)
+    ) {
+      outcomes.delete(nextToReport);
       onOutcome(outcome);
     }
     progress.finish(job.path);
   };
-  const { count, isApart } = choosePlacement(jobs, options, progress.isShown);
+  const { count, needsOwnProcess } = choosePlacement(jobs, options, progress.isShown);
   if (count === 0) {
     for (const position of jobs.keys()) await check(position);
     return;
   }
-  // Files that are checked in parallel leave no cores for their keys.
+  // If files are checked in parallel, no cores are left to check the keys of one file in parallel.
   const threadOptions = count > 1 ? { ...options, threads: 1 } : options;
-  const pool = new Pool(count, () => new CheckThread(threadOptions, progress, isApart));
+  const pool = new Pool(count, () => new CheckThread(threadOptions, progress, needsOwnProcess));
   const checks = jobs.map((_, position) => pool.use((thread) => check(position, thread)));
   await Promise.all(checks).finally(() => pool.close());
 }
 
 /** Extra time for a check to stop by itself and return its findings: a share of the time limit, and a minimum. */
-const GRACE = 0.05;
+const GRACE_SHARE = 0.05;
 const GRACE_MS_MIN = 25;
 /** The path that a shell gives for `<(zcat history.gz)`. */
-const DESCRIPTOR = /^\/(?:dev|proc\/self)\/fd\/(\d+)$/;
+const DESCRIPTOR_PATH = /^\/(?:dev|proc\/self)\/fd\/(\d+)$/;
 
 /** A thread that checks one file at a time. A check that overruns the time limit is ended together with its thread. */
 export class CheckThread extends PoolWorker<CheckJob, CheckOutcome> {
   readonly #options: CheckOptions;
   readonly #progress: CheckProgress;
-  readonly #isApart: boolean;
+  readonly #needsOwnProcess: boolean;
   #path = '';
 
-  constructor(options: CheckOptions, progress: CheckProgress, isApart = false) {
+  constructor(options: CheckOptions, progress: CheckProgress, needsOwnProcess = false) {
     super();
-    this.#isApart = isApart;
+    this.#needsOwnProcess = needsOwnProcess;
     this.#options = options;
     this.#progress = progress;
   }
 
   override async run(job: CheckJob): Promise<CheckOutcome> {
     this.#path = job.path;
-    // A thread gets its inputs when it starts.
-    if (job.path === STANDARD_INPUT || DESCRIPTOR.test(job.path)) await this.stop();
+    // A thread can inherit standard input or a file descriptor only when it starts, so these need a new thread.
+    if (job.path === STANDARD_INPUT || DESCRIPTOR_PATH.test(job.path)) await this.stop();
     const outcome = await super.run(job);
-    // The next file needs the memory.
+    // A thread that ran out of memory is replaced, to free that memory for the next file.
     if (outcome.kind === 'ended') await this.stop();
     return outcome;
   }
@@ -112,8 +114,8 @@ export class CheckThread extends PoolWorker<CheckJob, CheckOutcome> {
         this.abandon(errorToOutcome(this.#path, new UsageError(message, { cause: why })));
       },
     };
-    if (!this.#isApart) return startThread(module, options);
-    const descriptor = existsSync(path) ? DESCRIPTOR.exec(path)?.[1] : undefined;
+    if (!this.#needsOwnProcess) return startThread(module, options);
+    const descriptor = existsSync(path) ? DESCRIPTOR_PATH.exec(path)?.[1] : undefined;
     return startThreadApart(module, options, Number(descriptor ?? 0));
   }
 
@@ -128,8 +130,8 @@ export class CheckThread extends PoolWorker<CheckJob, CheckOutcome> {
 
   #startTimeLimit(file: ReadFile): void {
     const { timeoutMs } = this.#options;
-    const graceMs = Math.max(GRACE_MS_MIN, GRACE * timeoutMs);
-    // A file that is read again gets no more time.
+    const graceMs = Math.max(GRACE_MS_MIN, GRACE_SHARE * timeoutMs);
+    // A file may be read several times (reading/rereading.ts), and all reads share one time limit.
     this.timer ??= setTimeout(
       () => this.abandon({ kind: 'history', checked: createTimeoutResult(this.#path, file, this.#options) }),
       timerMs(timeoutMs + graceMs),

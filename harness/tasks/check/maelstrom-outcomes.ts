@@ -2,7 +2,7 @@
 import { isClient, type Operation } from '../../history/operation.ts';
 import { overrule, type Judgement } from './property.ts';
 
-export class Outcomes {
+export class MaelstromOutcomes {
   readonly #hasSucceeded = new Map<string, boolean>();
   readonly #counts = { invoke: 0, ok: 0, fail: 0, info: 0 };
 
@@ -14,19 +14,20 @@ export class Outcomes {
     if (this.#hasSucceeded.get(f) !== true) this.#hasSucceeded.set(f, type === 'ok');
   }
 
-  judge<Found extends Judgement>(found: Found, availability: number): Found {
+  judge<Result extends Judgement>(result: Result, availability: number): Result {
     const share = this.#counts.ok / this.#counts.invoke;
-    if (found.valid !== false && share < availability) {
-      const percent = (part: number): string => `${Math.floor(part * 1e4 + 1e-6) / 100}%`;
+    if (result.valid !== false && share < availability) {
+      // Rounds down, so that a share below the limit never prints as the limit. 1e-6 absorbs floating-point error.
+      const percent = (fraction: number): string => `${Math.floor(fraction * 1e4 + 1e-6) / 100}%`;
       const why =
         `${percent(share)} of the operations succeeded, ` +
         `but the run's --availability is ${percent(availability)}.`;
-      return overrule(found, false, why);
+      return overrule(result, false, why);
     }
     const untested = [...this.#hasSucceeded].flatMap(([f, hasSucceeded]) => (hasSucceeded ? [] : f));
-    if (found.valid !== true || untested.length === 0) return found;
+    if (result.valid !== true || untested.length === 0) return result;
     return overrule(
-      found,
+      result,
       'unknown',
       `No ${untested.join(' or ')} succeeded. Look at the errors of these operations.`,
     );

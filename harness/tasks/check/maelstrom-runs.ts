@@ -57,10 +57,11 @@ export function findRule(directory: string): RunRule | undefined {
   const workload = findWorkload(directory, log);
   const defaults = RULES.get(workload ?? '');
   if (workload === undefined || defaults === undefined) return undefined;
-  const named = /^[ {]:consistency-models\s+[[(]([^\])]*)/m.exec(log)?.[1].match(/[^\s:,]+/g) ?? undefined;
+  const loggedLevels =
+    /^[ {]:consistency-models\s+[[(]([^\])]*)/m.exec(log)?.[1].match(/[^\s:,]+/g) ?? undefined;
   const levels =
     defaults.levels &&
-    named?.map((name) => requireLevel(name, `${join(directory, 'jepsen.log')}: :consistency-models`));
+    loggedLevels?.map((name) => requireLevel(name, `${join(directory, 'jepsen.log')}: :consistency-models`));
   const rule = levels === undefined ? defaults : { ...defaults, levels };
   const flags = [
     rule.checker && `--checker ${rule.checker}`,

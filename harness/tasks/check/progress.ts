@@ -67,9 +67,9 @@ export class CheckProgress {
   line(elapsedMs: number): string {
     const [path, keys] = this.#running.entries().next().value ?? ['', undefined];
     const time = formatDuration(elapsedMs);
-    const looking = `${path}: ${describeKeys(keys)}`;
-    if (this.#total === 1) return `${looking}, ${time} of at most ${formatDuration(this.#timeoutMs)}`;
-    return `${this.#finished} of ${this.#total} files, ${time}; ${looking}`;
+    const current = `${path}: ${describeKeys(keys)}`;
+    if (this.#total === 1) return `${current}, ${time} of at most ${formatDuration(this.#timeoutMs)}`;
+    return `${this.#finished} of ${this.#total} files, ${time}; ${current}`;
   }
 }
 

@@ -1,13 +1,7 @@
 /**
- * What `splitbrain check` can ask of a history: a table with one entry for each property. `--consistency` asks whether
- * the system satisfies a model, and `--checker` asks a checker for a workload. The command's options, its help text and
- * the printed verdicts follow the table. So a new property is a name in property.ts, an entry here and, if its result
- * holds evidence, the words for it in evidence.ts.
- *
- * Linearizability is checked while the file is read: only calls are kept, not text or entries, and the search keeps to
- * the time limit.
- *
- * Each property imports its checker when it is checked. Loading all checkers takes longer than most checks do.
+ * The table of the properties that `splitbrain check` can check, and the function that checks one file. Options, help
+ * and printed verdicts follow the table. Each property imports its checker on demand, because loading all checkers
+ * takes longer than most checks do.
  */
 import { dirname } from 'node:path';
 import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
@@ -35,12 +29,12 @@ import {
   type TimedJudgement,
 } from './property.ts';
 import { locateHistory } from './files.ts';
-import { Outcomes } from './maelstrom-outcomes.ts';
+import { MaelstromOutcomes } from './maelstrom-outcomes.ts';
 import { findRule } from './maelstrom-runs.ts';
 import { checkWithResponses } from './responses.ts';
 import { JEPSEN_FORMATS } from './reading/transforms.ts';
 import { withReadings } from './reading/rereading.ts';
-import { nameHints, rethrowWithNameHint } from './reading/function-names.ts';
+import { findNameHints, rethrowWithNameHint } from './reading/function-names.ts';
 import { resolveModel, type CheckSource } from './reading/source.ts';
 import { isolationProperty } from './isolation.ts';
 import { ownProperty, workloadProperties } from './workloads.ts';
@@ -57,17 +51,19 @@ interface Requested {
 }
 
 /** What the page of `--report` needs beside the verdict. */
-export interface Shown {
+export interface PageInput {
   readonly history: History;
   readonly isTimed: boolean;
   readonly explain: () => readonly Problem[] | Promise<readonly Problem[]>;
 }
 
 /** One checked file, as `--json` prints it. `shown` is present with `--report`, until the page is written. */
-export type Checked = ReadFile & Judgement & Requested & { readonly path: string; readonly shown?: Shown };
+export type Checked = ReadFile &
+  Judgement &
+  Requested & { readonly path: string; readonly shown?: PageInput };
 
 /** One of our models, and also Elle's name for transactions that append to lists. The history tells which is meant. */
-export const LISTS = 'list-append';
+export const LIST_APPEND = 'list-append';
 const REGISTERS = ['register', 'cas-register', 'kv'];
 
 /** Consistency models, the strongest first. */
@@ -94,7 +90,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
       };
     },
     describe: ({ result }: Judgement<LinearizableResult>) => evidence.describeLinearizability(result),
-    // The check of a file keeps no entries, so the figures and the walk need a second check.
+    // The first check streams the file and keeps no entries. The figures of the page need them, so check again.
     async listProblems({ result }: Judgement<LinearizableResult>, history, source, options) {
       if (result.valid !== false) return problemsOf(result);
       const { linearizable } = await import('../../../checkers/linearizable/index.ts');
@@ -158,12 +154,11 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   },
 };
 
-/** The least time for the second check of `compareWithKnossos`. */
 const RECHECK_MS_MIN = 1000;
 
 /**
- * Says so if a violation rests on reads of nil alone, which Knossos allows in any state. Only a second check without
- * these reads can show that, so there is no note for a pipe, or if that check takes much longer than the first.
+ * Returns a note if the violation depends only on reads of nil, which Knossos accepts in any state. That needs a second
+ * check without those reads, so there is no note for a pipe, or if the second check takes too long.
  */
 async function compareWithKnossos(
   { path, format, model }: CheckSource,
@@ -200,18 +195,17 @@ type PropertyOptions = Pick<CheckOptions, 'anomalies' | 'assume' | 'checker' | '
 /** The name of the property that was requested. Undefined if it depends on the history. */
 export function getPropertyName(options: PropertyOptions): PropertyName | undefined {
   const { checker, consistency, levels, anomalies, assume } = options;
+  if (checker !== undefined) return toPropertyName(checker);
   const isAboutTransactions = levels !== undefined || anomalies !== undefined || assume !== undefined;
-  return checker === undefined
-    ? (consistency ?? (isAboutTransactions ? 'isolation' : undefined))
-    : nameChecker(checker);
+  return consistency ?? (isAboutTransactions ? 'isolation' : undefined);
 }
 
-function nameChecker(checker: string): PropertyName {
+function toPropertyName(checker: string): PropertyName {
   return checkers.find((name) => name === checker) ?? 'own';
 }
 
 export function getProperty({ checker, consistency = 'isolation' }: Requested): Property {
-  if (checker !== undefined) return PROPERTIES[nameChecker(checker)];
+  if (checker !== undefined) return PROPERTIES[toPropertyName(checker)];
   return PROPERTIES[consistency in consistencyModels ? (consistency as Consistency) : 'isolation'];
 }
 
@@ -239,9 +233,9 @@ export async function checkFile(
   listener: CheckListener = {},
 ): Promise<Checked> {
   const options = { timeoutMs: 60_000, ...given };
-  const isChosen =
+  const hasUserChosen =
     (getPropertyName(options) ?? options.model ?? options.algorithm ?? options.witness) !== undefined;
-  const found = isChosen ? undefined : await locateHistory(path);
+  const found = hasUserChosen ? undefined : await locateHistory(path);
   const run = found?.recordedBy === 'jepsen' ? findRule(dirname(found.file)) : undefined;
   if (run === undefined) return checkHistory(path, options, listener);
   const { workload, rule, note, availability } = run;
@@ -249,7 +243,7 @@ export async function checkFile(
     throw new UsageError(
       `${path}: --init has no effect with Maelstrom's workload ${workload}; remove the option`,
     );
-  const outcomes = new Outcomes();
+  const outcomes = new MaelstromOutcomes();
   const checked = await checkHistory(
     path,
     { ...options, ...rule },
@@ -265,7 +259,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
   const mayBeTransactions =
     requested === undefined &&
     (algorithm ?? witness) === undefined &&
-    (model === undefined || model === LISTS);
+    (model === undefined || model === LIST_APPEND);
   const mayLackInvocations = mayBeTransactions || requested === 'isolation';
   const { isTimeless = false, needsClients = isTimeless } = PROPERTIES[requested ?? 'linearizable'];
   return withReadings(path, { ...options, mayLackInvocations, needsClients }, async (source, reading) => {
@@ -286,37 +280,27 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
         : observeEntries({ ...from, readSteps: undefined }, (batch) =>
             batch.forEach((entry) => history.push(entry)),
           );
-    const checkProperty = async (from: CheckSource): ReturnType<Property['check']> => {
-      if (from.model !== 'etcd') return property.check(from, reading, listener);
-      const { checkEtcdReport } = await import('./etcd-report.ts');
-      return checkEtcdReport(from, reading, (part, changed) => property.check(part, changed, listener));
+    const check = (from: CheckSource): ReturnType<Property['check']> => {
+      const observed = observeEntries(keepEntries(from), listener.onBatch);
+      return runProperty(property, observed, reading, listener).catch(rethrowWithNameHint);
     };
-    const check = (from: CheckSource): ReturnType<Property['check']> =>
-      checkProperty(observeEntries(keepEntries(from), listener.onBatch)).catch(rethrowWithNameHint);
     // The check of isolation compares responses itself, and a user's checker gives them its own meaning.
-    const {
-      notes = [],
-      doubt: ownDoubt,
-      ...found
-    } = await (name === 'isolation' || name === 'own'
-      ? check(source)
-      : checkWithResponses(source, reading, check));
-    const weighed = weighEvidence(found, source.leftOut());
-    const doubt = source.findDoubt(found.valid) ?? (found.valid === true ? ownDoubt : undefined);
-    const judgement = doubt === undefined ? weighed : overrule(weighed, 'unknown', doubt);
-    const explain: Shown['explain'] = () => property.listProblems?.(found, history, source, reading) ?? [];
-    const hints = 'summary' in judgement ? nameHints(String(judgement.summary)) : [];
-    // A check's notes on a violation would contradict the reason why it is withheld.
-    const isExcused = found.valid === false && doubt !== undefined;
-    const all = [
-      ...(isExcused ? [] : notes),
-      ...hints,
-      ...source.notes(judgement, property.isAboutTransactions),
-    ];
+    const comparesResponses = name !== 'isolation' && name !== 'own';
+    const checked = await (comparesResponses ? checkWithResponses(source, reading, check) : check(source));
+    const { notes: checkNotes = [], whyUnsureOfPass, ...found } = checked;
+    const weighed = withholdWithoutEvidence(found, source.leftOut());
+    const whyUnsure = source.whyUnsure(found.valid) ?? (found.valid === true ? whyUnsureOfPass : undefined);
+    const judgement = whyUnsure === undefined ? weighed : overrule(weighed, 'unknown', whyUnsure);
+    const explain: PageInput['explain'] = () =>
+      property.listProblems?.(found, history, source, reading) ?? [];
+    const nameHints = 'summary' in judgement ? findNameHints(String(judgement.summary)) : [];
+    // The check's notes explain the violation, which would contradict the reason why it is withheld.
+    const isViolationWithheld = found.valid === false && whyUnsure !== undefined;
+    const sourceNotes = source.notes(judgement, property.isAboutTransactions);
     return {
       path,
       format,
-      notes: all,
+      notes: [...(isViolationWithheld ? [] : checkNotes), ...nameHints, ...sourceNotes],
       ...describeRequest(name, options),
       ...judgement,
       ...(options.report !== undefined && { shown: { history, isTimed: source.info.isTimed, explain } }),
@@ -324,8 +308,19 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
   });
 }
 
-/** Withholds a judgement that has too little evidence. `unread`: operations of the file that the check did not get. */
-function weighEvidence(judgement: Judgement, unread: readonly LeftOut[]): Judgement {
+async function runProperty(
+  property: Property,
+  source: CheckSource,
+  options: CheckOptions,
+  listener: CheckListener,
+): ReturnType<Property['check']> {
+  if (source.model !== 'etcd') return property.check(source, options, listener);
+  const { checkEtcdReport } = await import('./etcd-report.ts');
+  return checkEtcdReport(source, options, (part, changed) => property.check(part, changed, listener));
+}
+
+/** `unread` lists the operations of the file that were skipped before the check. */
+function withholdWithoutEvidence(judgement: Judgement, unread: readonly LeftOut[]): Judgement {
   if (judgement.examined === undefined) return judgement;
   const examined = { ...judgement.examined, leftOut: [...unread, ...(judgement.examined.leftOut ?? [])] };
   const { valid, summary } = requireEvidence({ valid: judgement.valid, summary: '', problems: [], examined });
@@ -333,7 +328,6 @@ function weighEvidence(judgement: Judgement, unread: readonly LeftOut[]): Judgem
   return overrule({ ...judgement, examined }, valid, summary);
 }
 
-/** The result for a file whose check was ended because it did not keep to the time limit. */
 export function createTimeoutResult(
   path: string,
   file: ReadFile,

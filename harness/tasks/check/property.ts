@@ -1,9 +1,4 @@
-/**
- * The contract of a property: one check that `splitbrain check` can run on a history. properties.ts lists them all.
- *
- * Most checks need the whole history and cannot stop early; they use `checkWhole`. If they may take long, they run in a
- * thread that can be ended (jobs.ts).
- */
+/** The contract of a property: one check that `splitbrain check` can run on a history. */
 import type { Algorithm, Assumptions, Level, Progress } from '../../../checkers/index.ts';
 import type { Decimal } from '../../base/decimal.ts';
 import { UsageError } from '../../base/errors.ts';
@@ -14,7 +9,6 @@ import { formatDuration } from '../../base/time.ts';
 import type { Description } from './evidence.ts';
 import type { CheckSource, SourceOptions } from './reading/source.ts';
 
-/** Consistency models for `--consistency`. */
 export type Consistency = 'linearizable' | 'sequential' | 'sessions' | '2-atomic' | 'staleness';
 
 /** Checkers for workloads, for `--checker`. All names but `durability` and `subkeys` are Jepsen's or Maelstrom's. */
@@ -36,10 +30,7 @@ export type CheckerName =
   | 'subkeys'
   | 'durability';
 
-/**
- * Names of the properties. `isolation` is about transactions, and has a judgement for each isolation level. `own` is a
- * checker from the user's module.
- */
+/** `isolation` checks transactions against isolation levels. `own` is a checker from the user's module. */
 export type PropertyName = Consistency | CheckerName | 'isolation' | 'own';
 
 /** Options that only some properties accept. */
@@ -70,7 +61,6 @@ export interface CheckOptions extends SourceOptions {
   readonly consistency?: Consistency;
   /** A `CheckerName`, or the user's module: `./mine.ts`, `./mine.ts#export`. */
   readonly checker?: string;
-  /** The path of the HTML page to write. */
   readonly report?: string;
   /** Isolation levels to check, instead of a consistency model. */
   readonly levels?: readonly Level[];
@@ -80,15 +70,14 @@ export interface CheckOptions extends SourceOptions {
   readonly assume?: Assumptions;
   readonly timeoutMs: number;
   readonly algorithm?: Algorithm;
-  /** The memory limit of a search. */
   readonly memoryBytes?: number;
   /** Also give an order of the operations if there is one. */
   readonly witness?: boolean;
-  /** False: nothing but the verdict. */
+  /** If false, the check returns only the verdict. */
   readonly explain?: boolean;
   /** Milliseconds for the explanation of a violation, even if the verdict took less. */
   readonly explainMs?: number;
-  /** How many threads may search at once. Default: as many as there are cores. */
+  /** Default: one for each core. */
   readonly threads?: number;
   /** The largest staleness that passes, in nanoseconds. The default depends on the property. */
   readonly maxStalenessNs?: number;
@@ -137,17 +126,15 @@ export interface TimedJudgement<Result = unknown> extends Judgement<Result | nul
   readonly tookMs: number;
 }
 
-/** What a check says beside its judgement. */
 interface Remarks {
   readonly notes?: readonly string[];
-  /** Why the history cannot pass. */
-  readonly doubt?: string | undefined;
+  /** Turns a pass into an unknown verdict, with this reason. */
+  readonly whyUnsureOfPass?: string | undefined;
 }
 
 export interface Property {
   /** Describes a history that passes, such as `linearizable`. One that fails gets "NOT" before it. */
   readonly adjective: string;
-  /** What the property means, for the help text. */
   readonly meaning: string;
   readonly accepts: readonly SpecialOption[];
   /** The models that the check supports; the user need not name one. If absent, the check needs a model. */
@@ -175,8 +162,12 @@ export interface Property {
 }
 
 /** Replaces the verdict of a check. `summary` says why. */
-export function overrule<Found extends Judgement>(found: Found, valid: Validity, summary: string): Found {
-  return { ...found, valid, withheld: summary, ...('summary' in found && { summary }) };
+export function overrule<Checked extends Judgement>(
+  judgement: Checked,
+  valid: Validity,
+  summary: string,
+): Checked {
+  return { ...judgement, valid, withheld: summary, ...('summary' in judgement && { summary }) };
 }
 
 /** The same source, which also passes each batch of entries to `onBatch` while it is read. */
@@ -191,7 +182,7 @@ export function observeEntries(source: CheckSource, onBatch: CheckListener['onBa
   return { ...source, operations: observe() };
 }
 
-/** Reads the whole history, reports that, and checks it. `measuresTime`: the unit of its times matters. */
+/** For checks that need the whole history and cannot stop early. `measuresTime`: the unit of the times matters. */
 export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary' | 'examined'>>(
   source: CheckSource,
   { onRead }: CheckListener,
@@ -201,20 +192,26 @@ export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary
   const history: Operation[] = [];
   for await (const batch of source.operations) for (const operation of batch) history.push(operation);
   onRead?.({ format: source.format, notes: source.notes() });
-  const doubt = measuresTime ? checkTimeUnit(source, history) : undefined;
+  const whyUnsureOfPass = measuresTime ? checkTimeUnit(source, history) : undefined;
   const begun = performance.now();
   const result = await check(history);
   const tookMs = performance.now() - begun;
-  return { valid: result.valid, examined: result.examined, result, summary: result.summary, tookMs, doubt };
+  return {
+    valid: result.valid,
+    examined: result.examined,
+    result,
+    summary: result.summary,
+    tookMs,
+    whyUnsureOfPass,
+  };
 }
 
-/** The smallest plausible mean time between two entries, in nanoseconds. */
-const GAP_MIN = 10_000;
+/** The smallest plausible mean time between two entries. */
+const MEAN_GAP_NS_MIN = 10_000;
 
 /**
- * Says so if the times were probably read in the wrong unit. Plain numbers have no unit, and milliseconds taken
- * for nanoseconds make reads look a million times fresher. Throws a UsageError if the history has no times, because
- * positions in the file cannot measure staleness.
+ * Returns a warning if the times were probably read in the wrong unit: milliseconds that are read as nanoseconds make
+ * reads look a million times fresher. Throws a UsageError if the history has no times.
  */
 function checkTimeUnit(source: CheckSource, history: History): string | undefined {
   if (!source.info.isTimed) {
@@ -225,14 +222,14 @@ function checkTimeUnit(source: CheckSource, history: History): string | undefine
   }
   const tookNs = (history.at(-1)?.time ?? 0) - (history.at(0)?.time ?? 0);
   const hasUnit = source.format === 'jsonl' || source.info.isUnitKnown;
-  if (hasUnit || tookNs >= GAP_MIN * history.length) return undefined;
+  if (hasUnit || tookNs >= MEAN_GAP_NS_MIN * history.length) return undefined;
   return (
     `The times were read as nanoseconds, so the history lasts only ${tookNs} ns, and staleness may look too small. ` +
     'Put their unit into the name of their field, as in time_ms or time_ns, and select it with --field time=<name>.'
   );
 }
 
-/** The words for a judgement of `checkWhole`. */
+/** Creates the `describe` function of a property that uses `checkWhole`. */
 export function describeTimed<Result>(evidence: (result: Result, witness: boolean) => readonly string[]) {
   return ({ result, summary, tookMs }: TimedJudgement<Result>, witness: boolean): Description => {
     const measured = formatDuration(tookMs);

@@ -158,10 +158,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     ...workloadProperty(
       'each message of a log has one offset, and polls skip no message',
       ['--nil-reads'],
-      async () => {
-        const { recordedKafka } = await import('../../../checkers/workloads/kafka-recorded.ts');
-        return recordedKafka;
-      },
+      async () => (await import('../../../checkers/workloads/kafka-recorded.ts')).recordedKafka,
     ),
     needsClients: true,
   },

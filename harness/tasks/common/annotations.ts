@@ -33,8 +33,8 @@ export function annotate(annotations: readonly Annotation[]): void {
 }
 
 /**
- * The problem that failed the run, and the one with a place if that is another; of a search with findings, each cause.
- * None if the run did not fail.
+ * For a test, annotates the problem that failed it, and the line of code behind it if a different problem names one.
+ * For a search for races, annotates each finding that fails the run.
  */
 export function createAnnotations(record: RunRecord): Annotation[] {
   const { plan, results } = record;
@@ -44,20 +44,21 @@ export function createAnnotations(record: RunRecord): Annotation[] {
   const search = hasClients ? undefined : describeRun(withoutSecrets(record));
   const story = buildStory(record);
   const problems = search?.problems ?? (story ? [story.problem] : []);
-  const code = search ? undefined : story && findCode(story);
-  return [
+  const items: Pick<Annotation, 'sentence' | 'place'>[] = [
     ...(search?.findings.filter(({ fails }) => fails) ?? []),
     ...problems.map((problem) => ({ ...problem, sentence: problemSentence(problem) })),
-    ...(code?.lead === undefined ? [] : [{ sentence: code.lead, place: code.place }]),
-  ].map(({ sentence, place }) => ({ title, sentence, place, command: plan.command }));
+  ];
+  const code = search === undefined && story !== undefined ? findCode(story) : undefined;
+  if (code?.lead !== undefined) items.push({ sentence: code.lead, place: code.place });
+  return items.map(({ sentence, place }) => ({ title, sentence, place, command: plan.command }));
 }
 
 /** The workflow commands, each with its line break. Empty outside GitHub Actions. */
 export function formatAnnotations(annotations: readonly Annotation[], environment = process.env): string {
   if (environment['GITHUB_ACTIONS'] !== 'true') return '';
   const lines = annotations.slice(0, ANNOTATIONS_MAX).map(({ title, sentence, place, command = '' }) => {
-    const at = place && inRepository(place, environment['GITHUB_WORKSPACE'] ?? '');
-    const properties = Object.entries({ ...at, title: cut(title, LENGTH_MAX.title) }).map(
+    const location = place && locateInRepository(place, environment['GITHUB_WORKSPACE'] ?? '');
+    const properties = Object.entries({ ...location, title: cut(title, LENGTH_MAX.title) }).map(
       ([name, value]) => `${name}=${escapeValue(value).replaceAll(/[:,]/g, encodeURIComponent)}`,
     );
     const message = [cut(sentence, LENGTH_MAX.sentence), ...placeLines(place), command].join('\n').trimEnd();
@@ -67,7 +68,7 @@ export function formatAnnotations(annotations: readonly Annotation[], environmen
 }
 
 /** GitHub wants the path from the root of the repository, and a project may lie below that. */
-function inRepository({ file, line, column }: CodePlace, root: string): Record<string, string> {
+function locateInRepository({ file, line, column }: CodePlace, root: string): Record<string, string> {
   const path = relative(root, file);
   if (path.startsWith('../') || isOfPackage({ file: resolve(file) })) return {};
   return { file: path, line: String(line), ...(column !== undefined && { col: String(column) }) };

@@ -34,7 +34,7 @@ export async function prepareRuntime(runtime: Runtime, observer: TerminalObserve
     observer.phase(`removed leftovers of an earlier run that was killed: ${line}`);
 }
 
-/** Prepares the testbed's simulator here, because a pool's process shows no progress and has a deadline. */
+/** Prepares the simulator in this process, because a pool's processes show no progress and have deadlines. */
 export async function prepareSimulator(
   testbed: Testbed,
   variant: string | undefined,
@@ -46,11 +46,11 @@ export async function prepareSimulator(
 }
 
 interface WatchOptions {
-  /** Output for machines has no progress. */
+  /** With `--json`, no progress is shown. */
   readonly json?: boolean | undefined;
   /** Routine steps do not get a line each. */
   readonly brief?: boolean;
-  /** Is prepared before the work begins. */
+  /** A runtime to prepare before the work begins. */
   readonly runtime?: Runtime;
   /** What the first Ctrl-C does. Default: it stops the cluster. */
   readonly interruption?: string;
@@ -64,7 +64,7 @@ export async function withWatch<T>(options: WatchOptions, work: (watch: Watch) =
     options.interruption && `${options.interruption} (press Ctrl-C again to exit immediately)`;
   const say = (line: string): void => observer.phase(line);
   const prepareAndWork = async (signal: AbortSignal): Promise<T> => {
-    // Here it shows its progress, and does not count against the budget of a search.
+    // Preparing may build an image. Doing it now shows its progress, and keeps it out of the budget of a search.
     await options.runtime?.prepare?.({ progress: say, signal });
     return work({ observer, signal });
   };
@@ -72,7 +72,7 @@ export async function withWatch<T>(options: WatchOptions, work: (watch: Watch) =
 }
 
 /** A single Ctrl-C may arrive twice: from the terminal, and from the launcher or npm, which pass it on. */
-const SAME_INTERRUPT_MS = 500;
+const DUPLICATE_SIGNAL_MS = 500;
 
 /**
  * Does the work with a signal that aborts at the first SIGINT or SIGTERM, so that a run shuts down cleanly. A second
@@ -86,15 +86,15 @@ export async function interruptibly<T>(
 ): Promise<T> {
   exitRefused.throwIfAborted();
   const controller = new AbortController();
-  let endsAtOnce = false;
+  let exitsOnNextSignal = false;
   const interrupt = (): void => {
     if (controller.signal.aborted) {
-      if (endsAtOnce) exitNow(EXIT.harness);
+      if (exitsOnNextSignal) exitNow(EXIT.harness);
       return;
     }
     // A busy process may receive the copy of a signal long after it was sent. `setImmediate` lets Node deliver the
     // signals that are already waiting, so that such a copy does not count as a second Ctrl-C.
-    setTimeout(() => setImmediate(() => (endsAtOnce = true)), SAME_INTERRUPT_MS).unref();
+    setTimeout(() => setImmediate(() => (exitsOnNextSignal = true)), DUPLICATE_SIGNAL_MS).unref();
     say(`interrupted: ${consequence}`);
     controller.abort();
   };

@@ -25,7 +25,7 @@ export function prepareLcovFile(file: string): void {
   }
 }
 
-/** A file that cannot be written is noted, because the verdict stands without it. */
+/** If a file cannot be written, only a note is printed, because the verdict does not depend on it. */
 export function writeCoverage(coverage: readonly FileCoverage[], file: string): CoverageReport {
   const report = coverageReport(coverage);
   const lcov = fromHere(resolve(file));

@@ -57,7 +57,7 @@ export function parseHost(
  * Once the cluster is up, `work` must watch the abort signal itself.
  */
 export async function withOwnCluster<T>(
-  { runtime, settings = {}, target, directory, ...rest }: OwnCluster,
+  { runtime, settings = {}, target, directory, ...options }: OwnCluster,
   { observer, signal }: Watch,
   work: (cluster: Cluster) => Promise<T>,
 ): Promise<T | undefined> {
@@ -66,13 +66,13 @@ export async function withOwnCluster<T>(
   await runtime.prepare?.({ progress: say, signal });
   // Keeps `splitbrain serve` from deleting the directory.
   noteFacts(directory, { owner: ownMark() });
-  const nodes = listNodesOnRuntime(runtime, rest.nodes);
-  const spares = nodeNames(rest.spares ?? 0, nodes.length);
-  const all = [...nodes, ...spares];
+  const nodes = listNodesOnRuntime(runtime, options.nodes);
+  const spares = nodeNames(options.spares ?? 0, nodes.length);
+  const allNodes = [...nodes, ...spares];
   const seed = randomUUID().slice(0, 8);
   const cluster = runtime.create({
-    ...planClusterNodes({ ...rest, nodes, spares }, target, new Set()),
-    ...(rest.nodeOptions && { options: rest.nodeOptions }),
+    ...planClusterNodes({ ...options, nodes, spares }, target, new Set()),
+    ...(options.nodeOptions && { options: options.nodeOptions }),
     runId: `${target.name}-${seed}`,
     seed,
     settings,
@@ -80,7 +80,7 @@ export async function withOwnCluster<T>(
     progress: say,
   });
   try {
-    say(`starting ${all.join(' ')} on ${runtime.name}`);
+    say(`starting ${allNodes.join(' ')} on ${runtime.name}`);
     const started = cluster.start().then(() => Promise.all(spares.map((spare) => cluster.restart(spare))));
     await Promise.race([started, untilAborted(signal)]);
     return signal.aborted ? undefined : await work(cluster);
@@ -90,7 +90,7 @@ export async function withOwnCluster<T>(
     });
     await cluster.stop();
     rmSync(join(directory, RUN_FILES.running), { force: true });
-    discardDisks(directory, all);
+    discardDisks(directory, allNodes);
   }
 }
 

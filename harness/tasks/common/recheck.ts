@@ -33,9 +33,10 @@ import { withSystemKeys } from '../../../reports/system-keys.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { findRunKind } from './run-kinds.ts';
 
+const PROBLEMS_SHOWN = 3;
+
 export interface Rechecked extends Pick<Judgement, 'valid' | 'checks' | 'claims'> {
   readonly directory: string;
-  /** What the user should know about the run and its files. */
   readonly notes: readonly string[];
 }
 
@@ -64,7 +65,9 @@ export async function finishRun(directory: string, say?: (line: string) => void)
   const running = isRunning(directory);
   const run = withRepro(await loadRun(directory));
   const { plan, history, notes } = run;
-  if (run.complete && run.results.checks.at(0)?.checker !== ALL_CHECKERS) return run;
+  // An interrupted run has a single placeholder in place of the results of all its checkers.
+  const wasChecked = run.complete && run.results.checks.at(0)?.checker !== ALL_CHECKERS;
+  if (wasChecked) return run;
   if (running) return addNote(run, 'The run is still in progress.');
   releaseDiskSpace(directory);
   say?.(`checking the ${history.length} history entries that were recorded`);
@@ -76,8 +79,8 @@ export async function finishRun(directory: string, say?: (line: string) => void)
       results: buildResults({ ...run.results, ...evidence, checks }),
       complete: true,
     };
-    const trouble = saveWarnings(await saveRun(directory, checked, []));
-    return withRepro({ ...checked, notes: [...notes, ...trouble] });
+    const warnings = saveWarnings(await saveRun(directory, checked, []));
+    return withRepro({ ...checked, notes: [...notes, ...warnings] });
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     return addNote(run, `The history was not checked: ${error.message}`);
@@ -108,13 +111,17 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
           timeoutMs,
         })
       : await checkInThisThread(recorded, target, checkers, timeoutMs);
-  const placed = await addCodeLocations([...fatalChecks(run), ...found], { plan, target, targetModule });
-  const checks = await addStatements(placed, run.directory, recorded);
+  const withLocations = await addCodeLocations([...listFatalChecks(run), ...found], {
+    plan,
+    target,
+    targetModule,
+  });
+  const checks = await addStatements(withLocations, run.directory, recorded);
   return { ...recorded, target, checks, stopped, caveats };
 }
 
 /** A failed check if a simulated node crashed or blocked the harness's process. The history cannot show that. */
-function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
+function listFatalChecks({ directory, results }: LoadedRun): CheckResult[] {
   const { fatal } = readFacts(directory);
   if (fatal === undefined) return results.checks.filter(({ checker }) => isFatal(checker));
   const { kind, summary } = fatal;
@@ -129,10 +136,11 @@ function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
 export function renderRechecked({ directory, valid, checks, claims, notes }: Rechecked): string {
   const width = Math.max(...checks.map((check) => check.checker.length));
   const problems = checks.flatMap((check) => (check.valid === true ? [] : check.problems));
+  const omitted = problems.length - PROBLEMS_SHOWN;
   return [
     `${directory}: ${verdictWords(valid).word}`,
-    ...checks.map(({ checker, valid: own, summary }) => {
-      const verdict = decides(checker, claims) ? verdictWords(own).word : 'NOT CLAIMED';
+    ...checks.map(({ checker, valid: checkValid, summary }) => {
+      const verdict = decides(checker, claims) ? verdictWords(checkValid).word : 'NOT CLAIMED';
       return `  ${checker.padEnd(width)}  ${verdict.padEnd(7)}  ${summary}`;
     }),
     ...claims.flatMap(({ property, why }) =>
@@ -140,7 +148,7 @@ export function renderRechecked({ directory, valid, checks, claims, notes }: Rec
     ),
     ...notes.map((note) => `  Note: ${note}`),
     ...problems
-      .slice(0, 3)
+      .slice(0, PROBLEMS_SHOWN)
       .flatMap((problem) => [
         '',
         problem.title,
@@ -148,7 +156,7 @@ export function renderRechecked({ directory, valid, checks, claims, notes }: Rec
         ...placeLines(problem.place),
         problem.explanation,
       ]),
-    ...(problems.length > 3 ? ['', `… and ${problems.length - 3} more; --json lists them all.`] : []),
+    ...(omitted > 0 ? ['', `… and ${omitted} more; --json lists them all.`] : []),
   ]
     .map(printableIndented)
     .join('\n');

@@ -23,11 +23,11 @@ const POLL_MS = 50;
 /** From this call on, a node that never yields fails the run in this directory, unless the run has ended. */
 export function reportRunAways(directory: string): void {
   onRunAway(({ summary, stack }) => {
-    const told = [summary, ...stack].join('\n    at ');
-    // This stack comes from the debugger, so its files are code that ran.
-    const frame = framesIn(told).at(0);
+    const trace = [summary, ...stack].join('\n    at ');
+    // The stack comes from the debugger and not from user text, so its files are safe to read.
+    const frame = framesIn(trace).at(0);
     const place = frame && placeAt(frame);
-    writeSync(STDERR, `\nsplitbrain: ${[printableLines(told), ...placeLines(place)].join('\n')}\n`);
+    writeSync(STDERR, `\nsplitbrain: ${[printableLines(trace), ...placeLines(place)].join('\n')}\n`);
     writeSync(STDERR, formatAnnotations([{ title: RUN_AWAY, sentence: summary, place }]));
     if (!isRunning(directory)) return;
     noteFacts(directory, { fatal: { kind: RUN_AWAY, summary } });
@@ -40,6 +40,6 @@ export function reportRunAways(directory: string): void {
 /** Blocks until a process ends. It cannot use the event loop, which is stuck. */
 function waitFor(mark: string): void {
   const deadline = performance.now() + WAIT_MS;
-  const unchanging = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-  while (isAlive(mark) && performance.now() < deadline) Atomics.wait(unchanging, 0, 0, POLL_MS);
+  const neverNotified = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  while (isAlive(mark) && performance.now() < deadline) Atomics.wait(neverNotified, 0, 0, POLL_MS);
 }

@@ -1,8 +1,6 @@
 /**
- * The contract of a kind of run, and its two implementations: a test, and a search for races. Commands and suites ask
- * it how a run is planned, driven and repeated, and do not test for a kind. (run/kind.ts is about kinds of *system*.)
- *
- * Checks, journals and reports lie below this layer. They ask history/external/run-traits.ts and reports/run-kinds.ts.
+ * What differs between the two kinds of run: a test, and a search for races. Commands and suites ask a `RunKind` and
+ * never test for the kind. Lower layers use history/external/run-traits.ts and reports/run-kinds.ts instead.
  */
 import type { Runtime } from '../../cluster/cluster.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
@@ -24,7 +22,6 @@ import type { EntryRequest, PlannedEntry } from '../../suite/plan-entry.ts';
 interface RunKind {
   /** The runtime for a stored scenario. `fallback` is the default for a node program. */
   resolveRuntime(testbed: Testbed, run: RuntimeChoice & RunKindSettings, fallback?: string): Promise<Runtime>;
-  /** A driver for one run. */
   createDriver(): Driver;
 
   /** Present if `shrink` refuses such runs. */
@@ -43,8 +40,7 @@ interface RunKind {
 
   /** The scenario that ends with the suite's budget. */
   limitTime?(scenario: Scenario, leftMs: number): Scenario;
-  /** Whether a suite must make such runs one at a time. */
-  needsTurns?(scenario: Scenario): boolean;
+  mustRunOneAtATime?(scenario: Scenario): boolean;
   /** What a suite notes of a failed run beyond its verdict. */
   readFailure?(directory: string): Promise<Pick<RunLine, 'findings' | 'doubt'>>;
   /** The scenario that tries one finding on the base commit. `readFailure` has noted its pairs. */
@@ -70,7 +66,7 @@ const RUN_KINDS = {
     requireTested: requireChanges,
     suggestEntry,
     limitTime,
-    needsTurns: mustRunOneAtATime,
+    mustRunOneAtATime,
     readFailure,
     narrowForBase,
   },
@@ -80,7 +76,7 @@ export function findRunKind(scenario: RunKindSettings): RunKind {
   return RUN_KINDS[findRunTraits(scenario).name];
 }
 
-/** A test takes every entry that is left. The planners load all strategies of search, so they are loaded on demand. */
+/** Plans an entry as a search for races if it is one, and otherwise as a test. The planners are slow to load. */
 export async function planByKind(request: EntryRequest): Promise<PlannedEntry> {
   const { planRaceEntry } = await import('../../races/kind/entry.ts');
   const { planEntry } = await import('../../suite/plan-entry.ts');

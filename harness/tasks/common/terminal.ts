@@ -1,7 +1,7 @@
 /**
- * Shows the progress of a running command. Brief progress is one line that a terminal overwrites, and a log gets the
- * first step, and a line now and then while a step lasts. Verbose progress keeps a line for each step. Warnings always
- * stay. Progress goes to standard error, so standard output holds only results.
+ * Shows the progress of a command on standard error. On a terminal, one live line is overwritten; in a log, a line is
+ * added now and then. Verbose output keeps a line for each step. Brief output drops routine steps, except that a log
+ * gets the first one.
  */
 import { fromHere, knownWidth } from '../../base/shell.ts';
 import type { TerminalOptions } from '../../../reports/terminal/layout.ts';
@@ -11,7 +11,10 @@ import type { LiveCounts, RunObserver } from '../../run/drive/request.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
 const PLAIN_INTERVAL_MS = 5000;
-/** The pauses of a brief log double. Some CI services cancel a job that prints nothing for ten minutes. */
+/**
+ * In a brief log, the pause between lines doubles up to a limit. Some CI services cancel a job after ten silent
+ * minutes.
+ */
 const BRIEF_INTERVAL_MS = { first: 15_000, longest: 300_000 };
 const PLAIN_COLUMNS = 160;
 const CLEAR_LINE = '\r\u001b[2K';
@@ -29,7 +32,7 @@ export function summaryOptions(directory: string, verbose = false): TerminalOpti
   return { ...terminalStyle(), directory: fromHere(directory), brief: !verbose };
 }
 
-/** Filters a file's control characters, so that they do not reach the terminal. */
+/** Decodes a file for the terminal, with its control characters escaped. */
 export async function* asText(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder();
   for await (const piece of pieces)
@@ -39,7 +42,7 @@ export async function* asText(pieces: AsyncIterable<Uint8Array>): AsyncGenerator
 
 export interface TerminalObserver extends RunObserver {
   /** Shows a live line until the next phase. `show` is called for each update, with the width of the terminal. */
-  watch(show: (columns: number) => string): void;
+  watch(formatLine: (columns: number) => string): void;
   /** Clears the live line. */
   end(): void;
 }
@@ -60,33 +63,34 @@ export function terminalObserver(
     return { phase: () => undefined, live: () => undefined, watch: () => undefined, end: () => undefined };
   const isTerminal = stream.isTTY === true;
   let timer: NodeJS.Timeout | undefined;
-  let isDrawn = false;
+  let hasLiveLine = false;
   let hasLoggedStep = false;
-  const draw = (show: (columns: number) => string): void => {
+  const draw = (formatLine: (columns: number) => string): void => {
     // A terminal of unknown size reports 0 columns.
-    stream.write(CLEAR_LINE + printable(show((stream.columns || PLAIN_COLUMNS) - 1)));
-    isDrawn = true;
+    stream.write(CLEAR_LINE + printable(formatLine((stream.columns || PLAIN_COLUMNS) - 1)));
+    hasLiveLine = true;
   };
   const end = (): void => {
     clearInterval(timer);
     timer = undefined;
-    if (isDrawn) stream.write(CLEAR_LINE);
-    isDrawn = false;
+    if (hasLiveLine) stream.write(CLEAR_LINE);
+    hasLiveLine = false;
   };
-  const watch = (show: (columns: number) => string): void => {
+  const watch = (formatLine: (columns: number) => string): void => {
     clearInterval(timer);
     const { first, longest } = BRIEF_INTERVAL_MS;
     let silentMs = 0;
     let pauseMs = first;
+    // Called at a fixed interval. A brief log skips calls until its current pause has passed.
     const log = (): void => {
       silentMs += first;
       if (brief && silentMs < pauseMs) return;
       silentMs = 0;
       pauseMs = Math.min(2 * pauseMs, longest);
-      stream.write(`  ${printable(show(PLAIN_COLUMNS))}\n`);
+      stream.write(`  ${printable(formatLine(PLAIN_COLUMNS))}\n`);
     };
     timer = isTerminal
-      ? setInterval(() => draw(show), TERMINAL_INTERVAL_MS)
+      ? setInterval(() => draw(formatLine), TERMINAL_INTERVAL_MS)
       : setInterval(log, brief ? first : PLAIN_INTERVAL_MS);
   };
   return {
@@ -109,13 +113,13 @@ export function terminalObserver(
 
 /** The live line, with rates since its last update. */
 function createLiveLine(read: () => LiveCounts): (columns: number) => string {
-  let last = read();
+  let previous = read();
   return (columns) => {
     const now = read();
-    const seconds = Math.max(0.001, (now.elapsedMs - last.elapsedMs) / 1000);
-    const errors = now.failed - last.failed;
-    const completed = now.succeeded - last.succeeded + errors;
-    last = now;
+    const seconds = Math.max(0.001, (now.elapsedMs - previous.elapsedMs) / 1000);
+    const errors = now.failed - previous.failed;
+    const completed = now.succeeded - previous.succeeded + errors;
+    previous = now;
     return liveLine(
       {
         remainingMs: now.limitMs - now.elapsedMs,

@@ -8,9 +8,9 @@ import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
 import type { Stop } from './first-line.ts';
 import { revisitTurns, type Rehearsal } from './rehearsal.ts';
 
-/** A client of the inspector can run any code, so it listens only here. */
+/** A client of the inspector can run any code, so the inspector listens only on loopback. */
 const HOST = '127.0.0.1';
-/** Chrome and VS Code look here by themselves. */
+/** The port that Chrome and VS Code try by default. */
 const DEFAULT_PORT = '9229';
 const PORT_MAX = 65_535;
 
@@ -35,7 +35,8 @@ export async function runAttached(
 ): Promise<{ readonly run: SimulatedRun; readonly isReached: boolean }> {
   const session = new inspector.Session();
   let isReached = false;
-  // V8 stays paused while any session could resume it. This one leaves, so that detaching lets the run go on.
+  // V8 stays paused as long as any session could resume it. So this session disables itself at the breakpoint, and the
+  // run continues when the user's debugger resumes or detaches.
   session.on('Debugger.paused', ({ params: { hitBreakpoints = [] } }) => {
     if (hitBreakpoints.length === 0) return;
     isReached = true;

@@ -1,7 +1,7 @@
 /**
- * Finds the first line of the node program that a turn runs. Only V8 knows where a program goes on after an `await`.
- * So a thread steps into the turn, as a debugger does that ignores the harness. An attached debugger would show each of
- * these steps, so they get a run of their own.
+ * Finds the first line of a node program that a turn runs. Only V8 knows where a program resumes after an `await`, so a
+ * second thread single-steps into the turn (stepper-main.ts). This needs a run of its own, because an attached debugger
+ * would show each step to the user.
  */
 import { EventEmitter, once } from 'node:events';
 import type { Debugger } from 'node:inspector';
@@ -28,29 +28,30 @@ export async function findFirstLine(
   { run, timeouts }: Rehearsal,
   testbed: Testbed,
 ): Promise<Stop | undefined> {
-  const inTurn = sharedFlag();
-  const found = sharedFlag();
+  const inTurn = createSharedFlag();
+  const found = createSharedFlag();
   const isBuiltIn = testbed.target.nodeModule?.startsWith(TARGETS) === true;
   let [turn] = turns;
-  let hasPassedAll = false;
+  let isLastTurn = false;
   const frame = await withStepper({ inTurn, found, targets: TARGETS, isBuiltIn }, () =>
     revisitTurns({ scenario: run.scenario, testbed, timeouts, turns }, (visited, world, endRun) => {
-      hasPassedAll = visited === turns.at(-1);
+      isLastTurn = visited === turns.at(-1);
       // One event can end several disk operations. The stepping covers all of them.
       if (Atomics.load(inTurn, 0) === 1) return;
       turn = visited;
       world.whenSettled(() => {
         Atomics.store(inTurn, 0, 0);
-        if (hasPassedAll || Atomics.load(found, 0) === 1) endRun();
+        if (isLastTurn || Atomics.load(found, 0) === 1) endRun();
       });
       Atomics.store(inTurn, 0, 1);
+      // Pauses this thread, so that the stepper can take over. It recognizes the script by its empty name.
       runInThisContext('debugger', { filename: '' });
     }),
   );
   return frame && { turn, location: frame.location, place: sourceOf(frame.file, frame.location) };
 }
 
-function sharedFlag(): Int32Array {
+function createSharedFlag(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 }
 
@@ -63,6 +64,7 @@ async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promis
     onEnded: (why) => events.emit('error', new HarnessError(`cannot find the line to stop at: ${why}`)),
   });
   try {
+    // The thread's first message says that it is ready. Its second is the result, which it sends on request.
     await once(events, 'message');
     await work();
     thread.post(undefined);

@@ -1,4 +1,6 @@
-/** Chooses where the replay of a guest stops. Its nodes' events are hidden, so a point is a time or an entry. */
+/**
+ * Chooses where the replay of a guest stops. The harness cannot see a guest's events, only times and history entries.
+ */
 import { buildScene } from '../../../reports/scene.ts';
 import { UsageError } from '../../base/errors.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -36,7 +38,7 @@ export function chooseViolation(reference: Reference): GuestChoice {
     return { point: { node, index: culprit.completion.index }, violation };
   if (period === undefined) return { point: undefined, violation };
   const [, time] = period;
-  const entry = reference.history.findLast((one) => one.time === time);
+  const entry = reference.history.findLast((candidate) => candidate.time === time);
   // The times of log entries are rounded down to milliseconds.
   return { point: entry ? { node, index: entry.index } : { node, time: time + NANOS_PER_MS }, violation };
 }

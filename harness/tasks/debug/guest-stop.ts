@@ -1,6 +1,6 @@
 /**
- * Repeats a run in a guest up to a point, and takes the guest from it. Until then it only listens: it adds no event and
- * makes no call in the guest, so the run stays the same.
+ * Repeats a run in a guest up to a point, and then takes the guest over from the run. Up to that point it adds no event
+ * and makes no call in the guest, so the run stays the same.
  */
 import assert from 'node:assert';
 import { wrapMethod } from '../../base/wrap-method.ts';
@@ -26,8 +26,8 @@ export interface GuestStop {
 }
 
 /**
- * A stop at an entry comes at once after the entry is recorded. A stop at a time comes when the guest next waits for
- * the host, because a shorter slice would change the guest's timers. Resolves with undefined after an interruption.
+ * Stops right after the given entry is recorded, or at the guest's first pause after the given time. Pausing the guest
+ * at the exact time would change its timers. Resolves with undefined after an interruption.
  */
 export async function runToStop(
   { stored, testbed, watch }: Replay,
@@ -44,7 +44,8 @@ export async function runToStop(
       if (stop !== undefined || signal.aborted) return;
       const history = [...recorder.operations];
       stop = { parts: deployment.handOver(), history, startedNs: startedNs ?? 0, isReached };
-      // The abort cancels waits, and only an event of its own lets the run react before the world finds none left.
+      // The abort cancels all waits. It runs as an event, so that the run can react to it before the simulator finds
+      // its queue empty and reports a deadlock.
       world.after(0, EVENT.wait, () => stopped.abort());
     };
     if (point !== undefined && 'index' in point)
@@ -62,7 +63,7 @@ export async function runToStop(
     return { started: () => void (startedNs = world.now), ended: () => takeGuest(false) };
   };
   await simulate(stored.scenario, testbed, { signal, lookOn }).catch((error: unknown) => {
-    // A run fails without its guest.
+    // Once the guest has been taken over, the run is expected to fail.
     if (stop === undefined && !signal.aborted) throw error;
   });
   return stop;

@@ -1,7 +1,7 @@
 /**
- * Finds the first of the user's lines that a turn of an application runs. Stepping there (first-line.ts) would take
- * minutes, because V8 cannot skip Node's own modules. So one run counts calls, to see which functions the turn runs.
- * In a second run, each of their statements has a breakpoint whose condition only takes a note.
+ * Finds the first line of the user's own code that a turn of an application runs. Single-stepping (first-line.ts) would
+ * take minutes, because V8 cannot skip Node's own modules. So one run uses call counts to learn which functions the
+ * turn runs. A second run gives each of their statements a breakpoint whose condition only records that it ran.
  */
 import { Session, type Debugger, type Profiler } from 'node:inspector';
 import { findSourceMap } from 'node:module';
@@ -13,9 +13,9 @@ import type { Stop } from './first-line.ts';
 import type { Choice } from './points.ts';
 import { revisitTurns, type Rehearsal, type Turn } from './rehearsal.ts';
 
-/** The global function that the conditions call. */
-const NOTE = '$splitbrainPassed';
-/** Reading the counters takes milliseconds. After this many turns, a package is taken for the application itself. */
+/** The name of the global function that the conditions of the breakpoints call. */
+const RECORD_FUNCTION = '$splitbrainPassed';
+/** Reading the call counts takes milliseconds. After this many turns without user code, a stop in a package is used. */
 const PACKAGE_TURNS_MAX = 200;
 
 type Statement = Omit<Stop, 'turn'>;
@@ -29,73 +29,74 @@ export async function findOwnLine(
   const found = await findCalls(turns, rehearsal, testbed);
   if (found === undefined) return undefined;
   const { turn, scripts } = found;
-  const passed = new Set<Statement>();
+  const executed = new Set<Statement>();
   await inspectTurns([turn], rehearsal, testbed, (_turn, post) => {
     post('Debugger.enable');
     // The user's own `debugger` statements must not pause this run.
     post('Debugger.setSkipAllPauses', { skip: true });
     const statements = scripts.flatMap((script) => listStatements(script, post));
-    Reflect.set(globalThis, NOTE, (at: number) => void passed.add(statements[at]));
-    for (const [at, { location }] of statements.entries())
-      post('Debugger.setBreakpoint', { location, condition: `${NOTE}(${at})` });
+    Reflect.set(globalThis, RECORD_FUNCTION, (index: number) => void executed.add(statements[index]));
+    for (const [index, { location }] of statements.entries())
+      post('Debugger.setBreakpoint', { location, condition: `${RECORD_FUNCTION}(${index})` });
     return () => {
       post('Debugger.disable');
-      Reflect.deleteProperty(globalThis, NOTE);
+      Reflect.deleteProperty(globalThis, RECORD_FUNCTION);
       return true;
     };
   });
-  const first = [...passed].find(({ place }) => place.line === line) ?? [...passed].at(0);
+  const first = [...executed].find(({ place }) => place.line === line) ?? [...executed].at(0);
   return first && { ...first, turn };
 }
 
-interface Calls {
+interface CalledScripts {
   readonly turn: Turn;
   readonly scripts: readonly Profiler.ScriptCoverage[];
 }
 
-/** The first turn that calls the user's functions. A server from npm has none, so then its first request counts. */
+/** Finds the first turn that calls the user's functions. For a server from npm, finds the turn of its first request. */
 async function findCalls(
   turns: readonly Turn[],
   rehearsal: Rehearsal,
   testbed: Testbed,
-): Promise<Calls | undefined> {
-  let found: Calls | undefined;
+): Promise<CalledScripts | undefined> {
+  let found: CalledScripts | undefined;
   await inspectTurns(turns, rehearsal, testbed, (turn, post) => {
+    // Taking the counts also resets them.
     post('Profiler.takePreciseCoverage');
     return () => {
       const { result } = post('Profiler.takePreciseCoverage') as Profiler.TakePreciseCoverageReturnType;
       const scripts = result.filter(({ url }) => url.startsWith('file:') && !isSplitbrainFile(pathOf(url)));
-      const own = scripts.filter(({ url }) => !isOfPackage({ file: pathOf(url) }));
-      if (own.length > 0) found = { turn, scripts: own };
+      const userScripts = scripts.filter(({ url }) => !isOfPackage({ file: pathOf(url) }));
+      if (userScripts.length > 0) found = { turn, scripts: userScripts };
       else if (turn.what === 'request' && scripts.length > 0) found ??= { turn, scripts };
-      return own.length > 0 || (found !== undefined && turns.indexOf(turn) >= PACKAGE_TURNS_MAX);
+      return userScripts.length > 0 || (found !== undefined && turns.indexOf(turn) >= PACKAGE_TURNS_MAX);
     };
   });
   return found;
 }
 
-/** Repeats the run. `begin` returns a function for the end of its turn, which says whether to stop. */
+/** Repeats the run. `onTurnStart` returns a callback for the end of the turn, which returns true to end the run. */
 async function inspectTurns(
   turns: readonly Turn[],
   { run, timeouts }: Rehearsal,
   testbed: Testbed,
-  begin: (turn: Turn, post: Post) => () => boolean,
+  onTurnStart: (turn: Turn, post: Post) => () => boolean,
 ): Promise<void> {
   const session = new Session();
   // A session within the thread answers before `post` returns.
   const post: Post = (method, parameters) => {
-    let answer: unknown;
-    session.post(method, parameters, (_error, result) => (answer = result));
-    return answer;
+    let response: unknown;
+    session.post(method, parameters, (_error, result) => (response = result));
+    return response;
   };
   session.connect();
   post('Profiler.enable');
   post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
   await revisitTurns({ scenario: run.scenario, testbed, timeouts, turns }, (turn, world, endRun) =>
     runForNobody(() => {
-      const end = begin(turn, post);
+      const onTurnEnd = onTurnStart(turn, post);
       world.whenSettled(() => {
-        if (end() || turn === turns.at(-1)) endRun();
+        if (onTurnEnd() || turn === turns.at(-1)) endRun();
       });
     }),
   ).finally(() => session.disconnect());
@@ -108,14 +109,16 @@ function listStatements({ scriptId, url, functions }: Profiler.ScriptCoverage, p
   };
   const map = findSourceMap(url);
   // The loader and the compiler add code before the first line.
-  const isWritten = ({ lineNumber, columnNumber = 0 }: Debugger.Location): boolean =>
+  const isInOriginalSource = ({ lineNumber, columnNumber = 0 }: Debugger.Location): boolean =>
     map === undefined || 'originalSource' in map.findEntry(lineNumber, columnNumber);
   return functions.flatMap(({ ranges: [{ startOffset, count }] }) => {
     if (count === 0) return [];
     const lines = scriptSource.slice(0, startOffset).split('\n');
     const start = { scriptId, lineNumber: lines.length - 1, columnNumber: lines.at(-1)?.length };
-    const answer = post('Debugger.getPossibleBreakpoints', { start, restrictToFunction: true });
-    const { locations = [] } = (answer ?? {}) as { locations?: Debugger.Location[] };
-    return locations.filter(isWritten).map((location) => ({ location, place: sourceOf(url, location) }));
+    const response = post('Debugger.getPossibleBreakpoints', { start, restrictToFunction: true });
+    const { locations = [] } = (response ?? {}) as { locations?: Debugger.Location[] };
+    return locations
+      .filter(isInOriginalSource)
+      .map((location) => ({ location, place: sourceOf(url, location) }));
   });
 }

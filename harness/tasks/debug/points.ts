@@ -9,7 +9,7 @@ import type { Rehearsal, Turn } from './rehearsal.ts';
 
 /** The times of log entries are rounded by less than this. */
 const LOG_ROUNDING_NS = 1000;
-const EARLIER_TURNS = 5;
+const FALLBACK_TURNS = 5;
 
 /** A time in nanoseconds since the start of the test, or the index of an entry in the history. */
 export type Point = { readonly node: string | undefined } & (
@@ -20,7 +20,7 @@ export type Point = { readonly node: string | undefined } & (
 /** The debugger stops in the first of these turns that runs code of the program. */
 export interface Choice {
   readonly turns: readonly Turn[];
-  /** Completes "stops …". */
+  /** Describes the stop in a message, after the words "the debugger will stop". */
   readonly why: string;
   /** The line to prefer to the turn's first. */
   readonly line?: number | undefined;
@@ -61,12 +61,12 @@ export function chooseTurns(point: Point, rehearsal: Rehearsal): Choice {
     throw unreachedPointError(`it starts no ${what} "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
   }
   if ('index' in point) return chooseAtOperation(point.index, node, { ...rehearsal, turns });
-  const whose = node ?? 'any node';
+  const nodeName = node ?? 'any node';
   if (last.time < point.time)
-    throw unreachedPointError(`the last event of ${whose} is at ${formatBreakTime(last.time)}`);
+    throw unreachedPointError(`the last event of ${nodeName} is at ${formatBreakTime(last.time)}`);
   return {
     turns: turns.filter(({ time }) => time >= point.time),
-    why: `in the first event of ${whose} from ${formatBreakTime(point.time)} on`,
+    why: `in the first event of ${nodeName} from ${formatBreakTime(point.time)} on`,
   };
 }
 
@@ -91,13 +91,14 @@ export function chooseDefaultTurns(
 ): Choice[] {
   const { turns } = rehearsal;
   const start = { turns, why: 'at the start, because no failure of this run names an operation or a time' };
-  const from = turns.filter(({ node, time }) => node === certain?.node && time >= certain.time);
-  const tied = from
+  const laterTurns = turns.filter(({ node, time }) => node === certain?.node && time >= certain.time);
+  // A node may handle several events at the same time. `certain.tied` is the deciding event's position among them.
+  const decidingTurn = laterTurns
     .filter(({ time, what }) => time === certain?.time && what !== 'disk' && what !== 'io')
     .at(certain?.tied ?? 0);
   const choices = [
     {
-      turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
+      turns: laterTurns.filter(({ number }) => number >= (decidingTurn?.number ?? 0)),
       why: `${rehearsal.style.words.at} the event after which at least 7 of 8 reruns fail`,
       line: certain?.line,
       isDeciding: true,
@@ -109,8 +110,8 @@ export function chooseDefaultTurns(
 }
 
 /**
- * For a violated invariant, the stop lies in a request that wrote the offending rows. The event that decides may lie in
- * one too, and then stays first.
+ * For a violated invariant, prefers a stop in a request that wrote the offending rows. The deciding event keeps the
+ * first place if it lies in such a request too.
  */
 export function preferCulprits(choices: Choice[], problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { run, statements } = rehearsal;
@@ -126,30 +127,34 @@ export function preferCulprits(choices: Choice[], problem: Problem, rehearsal: R
   const turns = findHandlingTurns(call, rehearsal);
   const why = `where the problem appears (${problem.title}), at ${describeCall(call)}`;
   const sentNs = ((write?.atMs ?? -Infinity) - run.startedMs) * NANOS_PER_MS + LOG_ROUNDING_NS;
-  const sending = turns.findLast(({ time }) => time <= sentNs)?.time;
-  const atWrite = { turns: turns.filter(({ time }) => time === sending), why, line: write?.line?.line };
+  const sendingTurnNs = turns.findLast(({ time }) => time <= sentNs)?.time;
+  const atWrite = { turns: turns.filter(({ time }) => time === sendingTurnNs), why, line: write?.line?.line };
   const deciding = choices.filter(
     (choice) =>
-      choice.isDeciding && calls.some((one) => findHandlingTurns(one, rehearsal).includes(choice.turns[0])),
+      choice.isDeciding &&
+      calls.some((culprit) => findHandlingTurns(culprit, rehearsal).includes(choice.turns[0])),
   );
   return [...deciding, atWrite, { turns, why }, ...choices].filter((choice) => choice.turns.length > 0);
 }
 
-/** The problem's impossible operation, and then the last turn up to its time. */
+/** Chooses the operation that the problem blames, and as fallbacks the last turns before the problem's time. */
 function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { plan, history, startedMs } = rehearsal.run;
   const run = { plan, history, results: { startedMs } };
   const { period, nodes, figures, ...scene } = buildScene(problem, run);
-  // An application's data is checked only now and then, so the time of a problem says less than its suspects.
-  const culprit = scene.culprit ?? (rehearsal.style.isBehindPackages ? scene.calls.at(-1) : undefined);
+  // An application's invariants are checked only at intervals, so the problem's time is imprecise. Its last operation
+  // is a better place to stop.
+  const culprit = scene.culprit ?? (rehearsal.style.runsInsideFramework ? scene.calls.at(-1) : undefined);
   const marks = figures
     .slice(0, 1)
     .flatMap((figure) => (figure.shape === 'lanes' ? figure.lanes : []))
     .flatMap((lane) => lane.marks);
-  // A contradiction exists from the moment at which its last side begins.
-  const wrong = periodOf(marks.filter(({ look }) => look === 'wrong').map(({ from }) => timeOf(from, run)));
-  const end = ((wrong ?? period)?.[1] ?? -Infinity) + LOG_ROUNDING_NS;
-  const before = rehearsal.turns.filter(
+  // A contradiction between several marks of the figure exists from the moment at which the last of them begins.
+  const contradiction = periodOf(
+    marks.filter(({ look }) => look === 'wrong').map(({ from }) => timeOf(from, run)),
+  );
+  const end = ((contradiction ?? period)?.[1] ?? -Infinity) + LOG_ROUNDING_NS;
+  const earlierTurns = rehearsal.turns.filter(
     ({ node, time }) => time <= end && (nodes.length === 0 || nodes.includes(node)),
   );
   const why = `where the problem appears (${problem.title})`;
@@ -158,26 +163,29 @@ function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
     why: `${why}, at ${describeCall(culprit)}`,
   };
   // The last turn may run no code of the program, so the ones before it are candidates too.
-  const atTime = before
-    .slice(-EARLIER_TURNS)
+  const atTime = earlierTurns
+    .slice(-FALLBACK_TURNS)
     .reverse()
     .map((turn) => ({ turns: [turn], why: `${why}, located by its time` }));
   return atCulprit === undefined ? atTime : [atCulprit, ...atTime];
 }
 
-/** The turns that handle an operation's requests. Refused ones count last: most only lead a client to the leader. */
+/**
+ * The turns that handle an operation's requests. Prefers those at the node that responded, and then those that were not
+ * refused, because a refusal usually only redirects the client to the leader.
+ */
 function findHandlingTurns({ invoke, completion }: Call, { run, turns }: Rehearsal): Turn[] {
-  const begun = run.history.filter(
+  const operationNumber = run.history.filter(
     ({ process, type, index }) => process === invoke.process && type === 'invoke' && index <= invoke.index,
   ).length;
-  const all = turns.filter(
+  const handling = turns.filter(
     ({ request }) =>
       request?.process === invoke.process &&
-      (request.begun === begun || request.invokedNs === run.startedNs + invoke.time),
+      (request.operationNumber === operationNumber || request.invokedNs === run.startedNs + invoke.time),
   );
-  const taken = all.filter(({ request }) => request?.reply !== 'refused');
-  const answering = taken.filter(({ node }) => node === completion?.node);
-  return [answering, taken].find(({ length }) => length > 0) ?? all;
+  const accepted = handling.filter(({ request }) => request?.reply !== 'refused');
+  const atRespondingNode = accepted.filter(({ node }) => node === completion?.node);
+  return [atRespondingNode, accepted].find(({ length }) => length > 0) ?? handling;
 }
 
 function describeCall({ invoke }: Call): string {

@@ -1,6 +1,6 @@
 /**
- * Runs a scenario before any debugger is attached, under all guards and deadlines. Runs repeat, so the rehearsal tells
- * which turns every later run will have, and which calls of functions exceed their deadlines.
+ * A rehearsal runs a scenario once without a debugger, and records each *turn*: one event that a node handles. The
+ * simulator is deterministic, so later runs have the same turns in the same order, and `revisitTurns` can stop at one.
  */
 import { defined, isJsonObject } from '../../base/json.ts';
 import type { ClientContext, ClientFactory } from '../../client/client.ts';
@@ -17,59 +17,65 @@ import type { Scenario } from '../../repro/run/scenario.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../simulator/guard/supervisor.ts';
 import { EVENT, type SimJournal } from '../../simulator/world.ts';
 
-/** Equal requests overtake each other, so each carries its number in this field until it reaches its node. */
-const MARK = 'splitbrain: request';
+/**
+ * Identical requests may arrive out of order, so their content does not identify them. The client therefore adds an id
+ * to each body in this field, and the field is removed before the node program sees the body.
+ */
+const REQUEST_ID_FIELD = 'splitbrain: request';
 
-interface Request {
+interface TracedRequest {
   readonly process: number;
-  /** The number of operations that the process had begun, including the one that made this request. */
-  readonly begun?: number;
-  /** In an application, instead: the virtual time at which that operation began. */
+  /** For a node program: the operation that sent the request is the nth operation of its process, counted from 1. */
+  readonly operationNumber?: number;
+  /** For an external system: the virtual time at which that operation began. */
   readonly invokedNs?: number;
   reply?: Reply['kind'];
 }
 
-/** An event that a node's program handles, with all continuations that follow from it. */
+/** An event that a node handles, including the promise continuations that it triggers. */
 export interface Turn {
   /** Position among the turns of all nodes and clients. */
   readonly number: number;
   readonly node: NodeId;
   /** Nanoseconds since the start of the test. */
   time: number;
-  /** Completes "n1 …". */
-  readonly does: string;
+  /** What the node does, such as "handles a timer". */
+  readonly description: string;
   readonly what: TurnCause['what'];
-  readonly request: Request | undefined;
+  readonly request: TracedRequest | undefined;
 }
 
-/** Finds the request behind each turn. */
-interface Tracer {
+/** Links each turn to the client request that caused it, so that `--break-at` can name an operation. */
+interface RequestTracer {
+  /** The testbed to simulate, whose clients the tracer may have wrapped. */
   readonly testbed: Testbed;
   readonly journal?: SimJournal;
-  follow(cause: TurnCause): Request | undefined;
+  findRequest(cause: TurnCause): TracedRequest | undefined;
 }
 
+/** What differs between debugging a node program, a server and an application. */
 interface DebugStyle {
-  readonly trace: (scenario: Scenario, testbed: Testbed) => Tracer;
-  /** Whether the user's code runs only in callbacks of packages, some turns after the event that leads to it. */
-  readonly isBehindPackages: boolean;
+  readonly createTracer: (scenario: Scenario, testbed: Testbed) => RequestTracer;
+  /** Whether packages such as a web framework handle an event first, and call the user's code some turns later. */
+  readonly runsInsideFramework: boolean;
+  /** Phrases for messages: the noun for a node, how a stop relates to its event, and why there is no stop. */
   readonly words: Readonly<Record<'node' | 'at' | 'noCode', string>>;
 }
 
-const STYLES: Readonly<Record<Kind['name'], DebugStyle>> = {
+const STYLE_BY_KIND: Readonly<Record<Kind['name'], DebugStyle>> = {
   program: {
-    trace: traceMarks,
-    isBehindPackages: false,
+    createTracer: traceByRequestIds,
+    runsInsideFramework: false,
     words: { node: 'node', at: 'at', noCode: 'the node program runs no code' },
   },
   server: {
-    trace: traceLineage,
-    isBehindPackages: true,
+    createTracer: traceByParentEvents,
+    runsInsideFramework: true,
     words: { node: 'node', at: 'in the code behind', noCode: 'the server runs none of its own code' },
   },
   application: {
-    trace: traceLineage,
-    isBehindPackages: true,
+    createTracer: traceByParentEvents,
+    runsInsideFramework: true,
     words: {
       node: 'instance',
       at: 'in the code behind',
@@ -83,7 +89,7 @@ export interface Rehearsal {
   readonly style: DebugStyle;
   readonly turns: readonly Turn[];
   readonly statements: readonly SavedStatement[];
-  /** For each call of a function, its outcome if it timed out. */
+  /** One item for each call of the program's `functions`, in order: its outcome if it timed out, and else undefined. */
   readonly timeouts: readonly (FunctionOutcome | undefined)[];
 }
 
@@ -91,20 +97,20 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
   const turns: Turn[] = [];
   let turnCount = 0;
   const timeouts: (FunctionOutcome | undefined)[] = [];
-  const style = await pickForSimulation(testbed, scenario.variant, STYLES);
-  const tracer = style.trace(scenario, testbed);
-  const recording: Supervisor = {
+  const style = await pickForSimulation(testbed, scenario.variant, STYLE_BY_KIND);
+  const tracer = style.createTracer(scenario, testbed);
+  const recorder: Supervisor = {
     isInteractive: false,
     turn({ id, world }, cause, run) {
-      const request = tracer.follow(cause);
+      const request = tracer.findRequest(cause);
       const number = turnCount++;
-      // A client handles the answer of a node, and the debugger does not stop in clients.
+      // A turn for a response runs in a client, where the debugger never stops. It still takes a number.
       if (cause.what !== 'answer')
         turns.push({
           number,
           node: id,
           time: world.now,
-          does: describeCause(cause),
+          description: describeCause(cause),
           what: cause.what,
           request,
         });
@@ -117,26 +123,34 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
     },
   };
   const statements: SavedStatement[] = [];
-  const observer = style.isBehindPackages ? { statements, note: () => undefined } : undefined;
-  const run = await supervised(recording, () =>
+  const observer = style.runsInsideFramework ? { statements, note: () => undefined } : undefined;
+  const run = await supervised(recorder, () =>
     simulate(scenario, tracer.testbed, defined({ journal: tracer.journal, observer })),
   );
+  // The start of the test is known only now.
   for (const turn of turns) turn.time -= run.startedNs;
   return { run, style, turns, statements, timeouts };
 }
 
-/** The request from which each event of an application follows. Its handler may run only in a later one. */
-function traceLineage(_scenario: Scenario, testbed: Testbed): Tracer {
-  /** By the number of the event, from 1. */
-  const requests: (Request | undefined)[] = [undefined];
+/**
+ * For external systems, where a handler may run several events after its request has arrived. Each event inherits the
+ * request of the event that scheduled it. The chain ends at a reply, because what follows is the client's work.
+ */
+function traceByParentEvents(_scenario: Scenario, testbed: Testbed): RequestTracer {
+  // Events are numbered from 1, so index 0 is the parent of events that have none.
+  const requestByEvent: (TracedRequest | undefined)[] = [undefined];
   return {
     testbed,
     journal: {
-      event: ({ parent, kind }) => void requests.push(kind === EVENT.reply ? undefined : requests[parent]),
+      event({ parent, kind }) {
+        requestByEvent.push(kind === EVENT.reply ? undefined : requestByEvent[parent]);
+      },
     },
-    follow(cause) {
-      if (cause.what === 'request') requests.splice(-1, 1, cause.body as unknown as Request);
-      return requests.at(-1);
+    findRequest(cause) {
+      const current = requestByEvent.length - 1;
+      // For these systems, the simulator passes the request's origin in place of its body.
+      if (cause.what === 'request') requestByEvent[current] = cause.body as unknown as TracedRequest;
+      return requestByEvent[current];
     },
   };
 }
@@ -151,27 +165,27 @@ interface Revisit {
 }
 
 /**
- * Repeats a rehearsed run without deadlines, and calls `visit` just before each of the chosen turns. A call of a
- * function that timed out in the rehearsal does so at once. `endRun` skips the rest of the run.
+ * Repeats a rehearsed run, and calls `visit` just before each of the given turns. `endRun` skips the rest of the run. A
+ * paused debugger would exceed any deadline, so there are none: the timeouts of the rehearsal are replayed instead.
  */
 export function revisitTurns(
   { scenario, testbed, timeouts, turns, isInteractive = false }: Revisit,
   visit: (turn: Turn, world: Parameters<Supervisor['turn']>[0]['world'], endRun: () => void) => void,
 ): Promise<SimulatedRun> {
-  const chosen = new Map(turns.map((turn) => [turn.number, turn]));
-  const over = new AbortController();
+  const turnsByNumber = new Map(turns.map((turn) => [turn.number, turn]));
+  const runEnded = new AbortController();
   let turnCount = 0;
   let callCount = 0;
-  const visiting: Supervisor = {
+  const visitor: Supervisor = {
     isInteractive,
     call: (_deadlineMs, run) => timeouts[callCount++] ?? run(Infinity),
     turn({ world }, _cause, run) {
-      const turn = chosen.get(turnCount++);
-      if (turn !== undefined && !over.signal.aborted) visit(turn, world, () => over.abort());
+      const turn = turnsByNumber.get(turnCount++);
+      if (turn !== undefined && !runEnded.signal.aborted) visit(turn, world, () => runEnded.abort());
       return run();
     },
   };
-  return supervised(visiting, () => simulate(scenario, testbed, { signal: over.signal }));
+  return supervised(visitor, () => simulate(scenario, testbed, { signal: runEnded.signal }));
 }
 
 function describeCause(cause: Exclude<TurnCause, { readonly what: 'answer' }>): string {
@@ -191,29 +205,32 @@ function describeCause(cause: Exclude<TurnCause, { readonly what: 'answer' }>): 
   }
 }
 
-function traceMarks({ variant: name = '', workload }: Scenario, testbed: Testbed): Tracer {
+/** For node programs, which handle a request in the turn in which it arrives. */
+function traceByRequestIds({ variant: name = '', workload }: Scenario, testbed: Testbed): RequestTracer {
   const { target } = testbed;
   assertNodeProgram(target, '--debug');
-  const requests: Request[] = [];
+  const requests: TracedRequest[] = [];
   const variant = target.variants?.[name];
-  const client = markRequests(findClient(target, findWorkload(target, workload), name), requests);
+  const client = addRequestIds(findClient(target, findWorkload(target, workload), name), requests);
   const variants = { ...target.variants, ...(variant && { [name]: { ...variant, client } }) };
   return {
     testbed: { ...testbed, target: { ...target, client, variants } },
-    follow: (cause) => unmark(cause, requests),
+    findRequest: (cause) => takeRequestId(cause, requests),
   };
 }
 
-/** Clients that mark their requests. They pass on the same promises, because another `await` would change the run. */
-function markRequests(factory: ClientFactory, requests: Request[]): ClientFactory {
-  const begun = new Map<number, number>();
+/** Wraps the clients. They return the original promises, because an extra `await` would change the run. */
+function addRequestIds(factory: ClientFactory, requests: TracedRequest[]): ClientFactory {
+  const operationCounts = new Map<number, number>();
   return (context) => {
     const { process } = context;
     const send = context.call.bind(context);
     const call: ClientContext['call'] = (node, path, body, timeoutMs) => {
-      const request: Request = { process, begun: begun.get(process) ?? 0 };
-      const marked = isJsonObject(body) ? { ...body, [MARK]: requests.push(request) - 1 } : body;
-      const reply = send(node, path, marked, timeoutMs);
+      const request: TracedRequest = { process, operationNumber: operationCounts.get(process) ?? 0 };
+      const id = requests.length;
+      requests.push(request);
+      const bodyWithId = isJsonObject(body) ? { ...body, [REQUEST_ID_FIELD]: id } : body;
+      const reply = send(node, path, bodyWithId, timeoutMs);
       reply.then(
         ({ kind }) => (request.reply = kind),
         () => undefined,
@@ -223,17 +240,17 @@ function markRequests(factory: ClientFactory, requests: Request[]): ClientFactor
     const client = factory(Object.assign(context, { call }));
     return {
       invoke(invocation, timeoutMs) {
-        begun.set(process, (begun.get(process) ?? 0) + 1);
+        operationCounts.set(process, (operationCounts.get(process) ?? 0) + 1);
         return client.invoke(invocation, timeoutMs);
       },
     };
   };
 }
 
-/** Removes the mark before the program sees it, and returns the request that it names. */
-function unmark(cause: TurnCause, requests: readonly Request[]): Request | undefined {
+/** Removes the id from the body, and returns the request that it belongs to. */
+function takeRequestId(cause: TurnCause, requests: readonly TracedRequest[]): TracedRequest | undefined {
   if (cause.what !== 'request' || !isJsonObject(cause.body)) return undefined;
-  const mark = cause.body[MARK];
-  Reflect.deleteProperty(cause.body, MARK);
-  return typeof mark === 'number' ? requests[mark] : undefined;
+  const id = cause.body[REQUEST_ID_FIELD];
+  Reflect.deleteProperty(cause.body, REQUEST_ID_FIELD);
+  return typeof id === 'number' ? requests[id] : undefined;
 }

@@ -16,7 +16,7 @@ export interface StepPlan {
   readonly isBuiltIn: boolean;
 }
 
-/** The thread answers twice: with nothing when it is ready, and with its result when it is asked. */
+/** The thread sends undefined when it is ready, and the result when the main thread asks for it. */
 export type FirstFrame = (PausedFrame & { readonly location: Debugger.Location }) | undefined;
 
 const HARNESS = new URL('../../', import.meta.url).href;
@@ -25,9 +25,9 @@ const WHOLE_SCRIPT = [{ lineNumber: 0, columnNumber: 0 }];
 const { data, post, listen } = insideThread<StepPlan, undefined, FirstFrame>();
 const session = new Session();
 const urls = new Map<string, string>();
-let first: FirstFrame;
+let bestFrame: FirstFrame;
 
-/** A library may only pass a message on, so its line counts only if the turn comes to no other. */
+/** A library may only forward a message, so a line in it is chosen only if the turn reaches no other line. */
 function isLibrary(url: string): boolean {
   const { targets, isBuiltIn } = data;
   return url.startsWith(targets)
@@ -37,21 +37,22 @@ function isLibrary(url: string): boolean {
 
 /** Looks at the top frame of a pause, and returns whether to step on. */
 function needsStep({ location, functionName }: Debugger.CallFrame): boolean {
-  if (Atomics.load(data.inTurn, 0) === 0 || (first !== undefined && !isLibrary(first.file))) return false;
+  if (Atomics.load(data.inTurn, 0) === 0 || (bestFrame !== undefined && !isLibrary(bestFrame.file)))
+    return false;
   const file = urls.get(location.scriptId) ?? '';
   if (file.startsWith('file:') && !file.startsWith(HARNESS)) {
     Atomics.store(data.found, 0, 1);
-    if (first === undefined || !isLibrary(file)) first = { function: functionName, file, location };
+    if (bestFrame === undefined || !isLibrary(file)) bestFrame = { function: functionName, file, location };
     if (!isLibrary(file)) return false;
   }
-  // Later steps skip this script. The one that begins the stepping has no name, and is needed again.
+  // Blackboxing makes later steps skip this script. The unnamed script with the `debugger` statement must still pause.
   if (file !== '')
     session.post('Debugger.setBlackboxedRanges', { scriptId: location.scriptId, positions: WHOLE_SCRIPT });
   return true;
 }
 
 listen(() => {
-  session.post('Debugger.disable', () => post(first));
+  session.post('Debugger.disable', () => post(bestFrame));
 });
 session.connectToMainThread();
 session.on('Debugger.scriptParsed', ({ params }) => urls.set(params.scriptId, params.url));

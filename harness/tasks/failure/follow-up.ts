@@ -1,6 +1,6 @@
 /**
- * What happens after a failure, in every command and on every runtime: it is stored (store.ts), repeated, shrunk and
- * diagnosed (shrink.ts), and its reports are written again. The verdict stands if a step after the first one fails.
+ * What happens to a stored failure, in every command and on every runtime: it is repeated, shrunk and diagnosed, and
+ * its reports are written again. If one of these steps fails, the verdict still stands.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
@@ -19,14 +19,16 @@ import { type FailureContext, type StoredFailure, failedChecks, updateReports } 
 /** The default time for shrinking in a guest, except in a suite. It lasts for about a hundred tries on two cores. */
 export const GUEST_SHRINK_MS = 300_000;
 
-interface FollowUpContext extends FailureContext {
+export interface ShrinkBudget {
   /** Time for shrinking. Absent: the failure is not shrunk. */
   readonly budgetMs?: number | undefined;
-  /** Whether the budget is a default, which a busy machine may stretch. */
-  readonly isPatient?: boolean;
-  /** Closes the evaluator after this much shrinking, whatever its runs cost. */
+  /** Whether the budget grows when the machine is busy. Only default budgets do. */
+  readonly extendsUnderLoad?: boolean;
+  /** A hard limit for shrinking. Unlike the budget, it also aborts the runs in progress. */
   readonly limitMs?: number;
 }
+
+type FollowUpContext = FailureContext & ShrinkBudget;
 
 export interface FollowedUp {
   readonly shrunk?: ShrunkFailure | undefined;
@@ -43,33 +45,31 @@ export async function followUp<Stored extends Omit<StoredFailure, 'file'>>(
   const { runtime, watch } = context;
   if (!isFatal(failure.kind) && record?.results.valid !== false)
     return watch.signal.aborted ? stored : { ...stored, unrepeatable: true };
-  const attempt = <T>(problem: string, step: Promise<T>): Promise<T | undefined> =>
+  const tryStep = <T>(failureMessage: string, step: Promise<T>): Promise<T | undefined> =>
     step.catch((error: unknown) => {
-      if (!watch.signal.aborted) watch.observer.phase(`${problem}: ${messageOf(error)}`);
+      if (!watch.signal.aborted) watch.observer.phase(`${failureMessage}: ${messageOf(error)}`);
       return undefined;
     });
+  /** For each repetition of the run, the checkers that failed in it. */
   const reruns: string[][] = [];
   if (runtime.simulates) {
-    // A failure that was found in memory has failed twice by now.
+    // A failure that was found in memory was run again to store it, which already confirms it.
     const needsRerun = record !== undefined && !stored.isRerun;
-    const failed = needsRerun
-      ? await attempt('the failing run was not repeated', repeat(scenario, record, context))
+    const failedCheckers = needsRerun
+      ? await tryStep('the failing run was not repeated', confirmFailure(scenario, record, context))
       : [failure.kind];
-    if (failed === undefined) return stored;
-    reruns.push(failed);
+    if (failedCheckers === undefined) return stored;
+    reruns.push(failedCheckers);
   }
-  const shrunk = await attempt('the failing run was not shrunk', shrinkInTime(stored, reruns, context));
+  const shrunk = await tryStep('the failing run was not shrunk', shrinkInTime(stored, reruns, context));
   if (record === undefined || (shrunk === undefined && reruns.length === 0)) return { ...stored, shrunk };
-  const updated = updateReports({ directory, record }, shrunk?.diagnosis, reruns);
-  return {
-    ...stored,
-    ...(await attempt('the reports could not be updated after shrinking', updated)),
-    shrunk,
-  };
+  const update = updateReports({ directory, record }, shrunk?.diagnosis, reruns);
+  const updated = await tryStep('the reports could not be updated after shrinking', update);
+  return { ...stored, ...updated, shrunk };
 }
 
 /** Simulates the run again, and returns the checks that fail. A run that was cut short cannot be compared. */
-async function repeat(
+async function confirmFailure(
   scenario: Scenario,
   record: RunRecord,
   context: FailureContext,
@@ -98,16 +98,16 @@ export async function simulateAgain(
 async function shrinkInTime(
   stored: Omit<StoredFailure, 'file'>,
   reruns: readonly string[][],
-  { budgetMs, limitMs, isPatient, watch, ...context }: FollowUpContext,
+  { budgetMs, limitMs, extendsUnderLoad, watch, ...context }: FollowUpContext,
 ): Promise<ShrunkFailure | undefined> {
   if (budgetMs === undefined || watch.signal.aborted) return undefined;
-  // An experiment proves nothing if the result changes on its own.
-  if (reruns.some((failed) => !failed.includes(stored.failure.kind)))
+  // Shrinking compares the results of runs, which is meaningless if the same run gives different results.
+  if (reruns.some((failedCheckers) => !failedCheckers.includes(stored.failure.kind)))
     throw new Error('the run did not fail when it was repeated; try --verify-determinism');
   // Most runs pass, and need not load the shrinker.
   const { shrinkFailure } = await import('./shrink.ts');
   const runDirectory = stored.record && stored.directory;
-  const now = isPatient === true ? createLoadAdjustedClock(context.evaluator) : readRealTime;
+  const now = extendsUnderLoad === true ? createLoadAdjustedClock(context.evaluator) : readRealTime;
   const limit = limitMs === undefined ? undefined : abortOnClock(limitMs, now);
   limit?.addEventListener('abort', () => void context.evaluator?.close());
   const signal = limit ? AbortSignal.any([watch.signal, limit]) : watch.signal;

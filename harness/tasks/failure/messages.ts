@@ -1,4 +1,4 @@
-/** The sentences that `splitbrain shrink` prints. All functions are pure, so tests cover each sentence. */
+/** The sentences that `splitbrain shrink` and `splitbrain keep` print. */
 import { defined } from '../../base/json.ts';
 import { formatCount, plural, printable, printableIndented } from '../../base/words.ts';
 import { describeActualFaults, describeScenario } from '../../explore/describe.ts';
@@ -33,12 +33,12 @@ const PLANNED_TIMES =
 export function formatShrinkProgress(
   state: ShrinkProgress | undefined,
   elapsedMs: number,
-  what = 'scenario',
+  unit = 'scenario',
 ): string {
   const seconds = `${Math.round(elapsedMs / 1000)} s`;
   if (state === undefined) return `shrinking: ${seconds}, repeating the original run`;
   const size = formatSize(state, { injected: countPerformed(state).faults, settings: [] });
-  return `shrinking: ${seconds}, ${size} left; ${formatTries(state, what)}`;
+  return `shrinking: ${seconds}, ${size} left; ${formatTries(state, unit)}`;
 }
 
 export interface ShrinkDetails {
@@ -65,41 +65,40 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
   const tries = formatTries(shrunk, isExact ? 'scenario' : 'run');
   const command = (name: 'replay' | 'shrink'): string =>
     printable(formatCommand(name, file, { scenario: shrunk.scenario, runtime }));
-  return [
+  const lines = [
     unchanged
       ? `Not shrunk: no smaller run failed in ${seconds} s. The repro has ${size}; ${tries}.`
       : `Shrunk in ${seconds} s to ${size}; ${tries}.`,
-    ...(recipe === undefined ? [] : [explainRecipe(recipe)]),
-    ...(isExact ? [] : [`${subject} ${describeFailureRate(shrunk.fails)}.`]),
-    ...(shrunk.finished
-      ? isLarge(countPerformed(shrunk)) && !unchanged && recipe === undefined
-        ? [STILL_LARGE]
-        : []
-      : [`Shrinking stopped early, so a smaller failing run may exist. To continue: ${command('shrink')}`]),
-    '',
-    printableIndented(`${failure.kind}: ${failure.summary}`),
-    '',
-    printableIndented(describeScenario(shrunk.scenario)),
-    PLANNED_TIMES,
-    ...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable),
-    '',
-    ...(shrunk.diagnosis === undefined || !isExact ? [] : formatDiagnosis(shrunk.diagnosis, runtime)),
-    ...(runtime === SIM
-      ? [
-          `Written to ${path}. The mocha test next to it fails until the bug is fixed.`,
-          `To see more: ${command('replay')} --trace`,
-          `To debug it: ${command('replay')} --debug`,
-        ]
-      : [
-          `Written to ${path}. "splitbrain keep" adds it to your suite.`,
-          `To see more: ${command('replay')}`,
-        ]),
-  ].join('\n');
+  ];
+  if (recipe !== undefined) lines.push(explainRecipe(recipe));
+  if (!isExact) lines.push(`${subject} ${describeFailureRate(shrunk.fails)}.`);
+  if (!shrunk.finished)
+    lines.push(
+      `Shrinking stopped early, so a smaller failing run may exist. To continue: ${command('shrink')}`,
+    );
+  else if (isLarge(countPerformed(shrunk)) && !unchanged && recipe === undefined) lines.push(STILL_LARGE);
+  lines.push('', printableIndented(`${failure.kind}: ${failure.summary}`), '');
+  lines.push(printableIndented(describeScenario(shrunk.scenario)), PLANNED_TIMES);
+  lines.push(...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable), '');
+  if (shrunk.diagnosis !== undefined && isExact) lines.push(...formatDiagnosis(shrunk.diagnosis, runtime));
+  if (runtime === SIM)
+    lines.push(
+      `Written to ${path}. The mocha test next to it fails until the bug is fixed.`,
+      `To see more: ${command('replay')} --trace`,
+      `To debug it: ${command('replay')} --debug`,
+    );
+  else
+    lines.push(
+      `Written to ${path}. "splitbrain keep" adds it to your suite.`,
+      `To see more: ${command('replay')}`,
+    );
+  return lines.join('\n');
 }
 
 /** What `keep` says of a regression that is large, or that may become smaller. `path` names its run. */
 export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: string): string[] {
   if (!findRunTraits(scenario).hasClients) return [];
+  // A scenario without a list of operations generates them, and always counts as large.
   const operations = shrunk?.operations ?? scenario.operations?.length ?? Infinity;
   const faults = shrunk
     ? countShrunkFaults(shrunk.faults, scenario)
@@ -109,13 +108,11 @@ export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: 
   const load = operations === Infinity ? 'generated operations' : plural(operations, 'operation');
   const size = `${isSmall ? 'Note' : 'Warning'}: the regression has ${load} and ${describeFaultCount(faults)}.`;
   if (shrunk?.finished === true) return [`${size} ${STILL_LARGE}`];
-  // Shrinking can also end in time without proving that each fault is needed.
-  const why =
-    shrunk === undefined
-      ? 'It was not shrunk.'
-      : shrunk.stoppedEarly
-        ? 'Shrinking stopped early.'
-        : 'A smaller failing run may exist.';
+  // Shrinking can also end within its budget without having proved that each fault is needed.
+  const whyUnfinished = shrunk?.stoppedEarly
+    ? 'Shrinking stopped early.'
+    : 'A smaller failing run may exist.';
+  const why = shrunk === undefined ? 'It was not shrunk.' : whyUnfinished;
   return [
     `${size} ${why} To replace it with a smaller one, run these commands and delete it:`,
     `  ${formatCommand('shrink', path, { scenario, runtime })} --budget 10m`,
@@ -125,7 +122,7 @@ export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: 
 
 function formatDiagnosis(diagnosis: Diagnosis, runtime: string): string[] {
   const { certain, problem } = diagnosis;
-  const moment = certain && [
+  const decidingLines = certain && [
     describeCertain(certain),
     describeFutures(certain),
     describeStatusChange(certain),
@@ -133,13 +130,12 @@ function formatDiagnosis(diagnosis: Diagnosis, runtime: string): string[] {
   ];
   const lines = [
     ...(describeNeeds(diagnosis) ?? []),
-    ...(moment ?? (runtime === SIM ? ['No single event was found that triggers the failure.'] : [])),
+    ...(decidingLines ?? (runtime === SIM ? ['No single event was found that triggers the failure.'] : [])),
     ...placeLines(problem.place ?? certain?.event.code.at(0)),
   ];
   return [...lines.filter((line) => line !== '').map(printable), ''];
 }
 
-/** Tells that a recorded failure did not show again on real clusters. */
 export function formatNotRepeated(outcomes: readonly Outcome[], { kind }: Failure, runtime: string): string {
   const runs = plural(outcomes.length, 'run');
   const other = outcomes.find(({ valid }) => valid === false)?.failure;
@@ -196,6 +192,6 @@ function formatSize({ outcome, scenario }: ShrinkProgress, faults: FaultCount): 
   return `${operations}, ${describeFaultCount(faults)} and ${plural(scenario.nodes.length, 'node')}`;
 }
 
-function formatTries({ tried, accepted }: ShrinkProgress, what: string): string {
-  return `${plural(tried, what)} tried, ${formatCount(accepted)} taken`;
+function formatTries({ tried, accepted }: ShrinkProgress, unit: string): string {
+  return `${plural(tried, unit)} tried, ${formatCount(accepted)} taken`;
 }

@@ -27,7 +27,7 @@ import { formatShrinkProgress } from './messages.ts';
 import { storeRealShrunkRun, storeSimulatedShrunkRun } from './shrunk-run.ts';
 import { type FailureContext, type FoundFailure, locateFailure } from './store.ts';
 
-/** The least runs on real clusters in which a failure may show again before shrinking gives up. */
+/** The minimum number of runs on real clusters that try to repeat a failure before shrinking gives up. */
 const RERUNS_MIN = 5;
 
 export interface ShrinkContext
@@ -35,7 +35,7 @@ export interface ShrinkContext
   /** The directory of the run whose reports will show the result. The shrunk run is stored in it. */
   readonly runDirectory?: string | undefined;
 }
-type Shrinking = ShrinkContext & {
+type ShrinkSession = ShrinkContext & {
   readonly signal: AbortSignal;
   readonly progress: (now: ShrinkProgress) => void;
 };
@@ -49,24 +49,27 @@ export interface ShrunkFailure extends Diagnosed {
 /** Rejects like `shrink`. */
 export async function shrinkFailure(found: FoundFailure, context: ShrinkContext): Promise<ShrunkFailure> {
   const { watch, budgetMs } = context;
-  const runtime = context.runtime.simulates ? undefined : context.runtime.name;
+  const isReal = context.runtime.simulates !== true;
   const begun = performance.now();
   let state: ShrinkProgress | undefined;
-  const shrinking: Shrinking = { ...context, signal: watch.signal, progress: (now) => (state = now) };
+  const session: ShrinkSession = { ...context, signal: watch.signal, progress: (now) => (state = now) };
   const shrunk = await withProgress(
-    `shrinking the failing run${runtime ? ` on ${runtime}` : ''} for ${formatDuration(budgetMs)} at most`,
+    `shrinking the failing run${isReal ? ` on ${context.runtime.name}` : ''} for ${formatDuration(budgetMs)} at most`,
     watch,
-    () => (runtime ? shrinkOnClusters : shrinkSimulated)(found, shrinking),
-    (elapsedMs) => formatShrinkProgress(state, elapsedMs, runtime ? 'run' : 'scenario'),
+    () => (isReal ? shrinkOnClusters(found, session) : shrinkSimulated(found, session)),
+    (elapsedMs) => formatShrinkProgress(state, elapsedMs, isReal ? 'run' : 'scenario'),
   );
-  const recipe = runtime === undefined ? undefined : summarizeRecipe(shrunk.scenario);
-  // A repro that was shrunk before is still smaller than its run.
-  const isWhole = found.shrunk === undefined || found.shrunk.unchanged === true;
-  const unchanged = isWhole ? shrunk.unchanged : undefined;
-  const earlier = found.shrunk?.added ?? [];
-  const own = found.scenario.faults.filter(({ plan }) => !earlier.includes(`${plan.family}:${plan.kind}`));
-  const names = listAddedFaults(shrunk.scenario.faults, own);
-  const added = names.length === 0 ? undefined : names;
+  const recipe = isReal ? summarizeRecipe(shrunk.scenario) : undefined;
+  // A repro that was shrunk earlier is smaller than its original run, even if this attempt has changed nothing.
+  const wasShrunkBefore = found.shrunk !== undefined && found.shrunk.unchanged !== true;
+  const unchanged = wasShrunkBefore ? undefined : shrunk.unchanged;
+  // Shrinking may replace a fault by one of another kind. The repro lists the kinds that the original run lacked.
+  const addedEarlier = found.shrunk?.added ?? [];
+  const originalFaults = found.scenario.faults.filter(
+    ({ plan }) => !addedEarlier.includes(`${plan.family}:${plan.kind}`),
+  );
+  const addedKinds = listAddedFaults(shrunk.scenario.faults, originalFaults);
+  const added = addedKinds.length === 0 ? undefined : addedKinds;
   const diagnosis = shrunk.diagnosis && { ...shrunk.diagnosis, ...defined({ added }) };
   const repro = {
     ...buildShrunkRepro(shrunk, found.failure, defined({ recipe, unchanged, added })),
@@ -82,18 +85,18 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
   return { certain: sent ?? { node: event.node, time: event.time, tied } };
 }
 
-async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
-  assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
-  const { stored, processes } = await prepareShrinking(found, shrinking.testbed);
-  const options = { ...shrinking, stored: shrinking.stored ?? stored, processes };
-  const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
-  if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
-    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking).catch(noteUnstored(shrinking));
+async function shrinkSimulated(found: FoundFailure, session: ShrinkSession): Promise<Diagnosed> {
+  assert.ok(session.evaluator, 'a simulated failure needs an evaluator');
+  const { stored, processes } = await prepareShrinking(found, session.testbed);
+  const options = { ...session, stored: session.stored ?? stored, processes };
+  const shrunk = await diagnose(found.scenario, found.failure, session.evaluator, options);
+  if (session.runDirectory !== undefined && shrunk.diagnosis !== undefined)
+    await storeSimulatedShrunkRun(session.runDirectory, shrunk, session).catch(reportStoreError(session));
   return shrunk;
 }
 
-/** The repro matters more than the files of its run, so a full disk must not cost the result of shrinking. */
-function noteUnstored({ watch }: Shrinking): (error: unknown) => undefined {
+/** A full disk must not discard the result of shrinking, so this error is only printed. */
+function reportStoreError({ watch }: ShrinkSession): (error: unknown) => undefined {
   return (error) => {
     watch.observer.phase(`the shrunk run could not be stored: ${messageOf(error)}`);
     return undefined;
@@ -107,13 +110,13 @@ export async function prepareShrinking(
   const runtime = await findSimRuntime(testbed, found.scenario.variant);
   return {
     stored: await readFailedRun(found, testbed, runtime),
-    // A guest has no tries to spare for replacing faults.
-    processes: runtime.isOpaque ? undefined : await findProcesses(found, testbed),
+    // Runs in a guest are too slow to spend any on replacing faults by ones that processes support.
+    processes: runtime.isOpaque ? undefined : await findProcessSupport(found, testbed),
   };
 }
 
 /** Undefined if the target cannot run as processes. */
-async function findProcesses(
+async function findProcessSupport(
   { scenario: { variant } }: FoundFailure,
   { target, modules, families }: Testbed,
 ): Promise<ProcessSupport | undefined> {
@@ -136,19 +139,20 @@ async function readFailedRun(
   return toRun(asRun, outcome, runtime);
 }
 
-async function shrinkOnClusters(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
-  const { testbed, runtime, signal, runDirectory, watch } = shrinking;
-  // Checks that follow a run need a thread of their own, and a short run gains nothing from them.
+async function shrinkOnClusters(found: FoundFailure, session: ShrinkSession): Promise<Diagnosed> {
+  const { testbed, runtime, signal, runDirectory, watch } = session;
+  // `failFast` checks the history during the run, in an extra thread. That gains nothing in the short runs of
+  // shrinking.
   const { failFast: _failFast, ...scenario } = found.scenario;
   const stored = await readFailedRun({ ...found, scenario }, testbed, runtime);
-  const options = { ...shrinking, stored, repeatsMax: countRepeats(found.fails, RERUNS_MIN) };
+  const options = { ...session, stored, repeatsMax: countRepeats(found.fails, RERUNS_MIN) };
   const evaluator = new ClusterEvaluator(testbed, runtime, signal);
   try {
     const shrunk = await shrink(scenario, found.failure, evaluator, options);
     if (shrunk.harnessFailure !== undefined)
       watch.observer.phase(`stopping, because the harness keeps failing: ${shrunk.harnessFailure}`);
     if (runDirectory === undefined || shrunk.unchanged) return shrunk;
-    const diagnosis = await storeRealShrunkRun(runDirectory, shrunk).catch(noteUnstored(shrinking));
+    const diagnosis = await storeRealShrunkRun(runDirectory, shrunk).catch(reportStoreError(session));
     return { ...shrunk, ...defined({ diagnosis }) };
   } finally {
     await evaluator.close().catch((error: unknown) => {

@@ -11,12 +11,12 @@ import { loadRun } from '../../store/load.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 
-/** Pipelines upload every failure, so the messages of a run that is still large are left out. */
+/** CI pipelines upload every failure, so a shrunk run above these sizes is stored without its trace of messages. */
 const TRACED_MAX = { operations: 500, simulatedMs: 300_000, bytes: 10e6 };
 
-/** Removes the shrunk run of an earlier attempt, and returns the place for the next. */
-function clearPlace(home: string): string {
-  const directory = join(home, RUN_FILES.shrunk);
+/** Removes an earlier shrunk run, and returns the path of its directory. */
+function clearShrunkDirectory(runDirectory: string): string {
+  const directory = join(runDirectory, RUN_FILES.shrunk);
   rmSync(directory, { recursive: true, force: true });
   return directory;
 }
@@ -24,39 +24,45 @@ function clearPlace(home: string): string {
 /** For a replay that has the same history as its stored run. */
 export function copyShrunkRun(from: string, to: string): void {
   const directory = join(from, RUN_FILES.shrunk);
-  if (existsSync(directory)) cpSync(directory, clearPlace(to), { recursive: true });
+  if (existsSync(directory)) cpSync(directory, clearShrunkDirectory(to), { recursive: true });
 }
 
 /** Simulates the shrunk run once more, with a directory. */
 export async function storeSimulatedShrunkRun(
-  home: string,
+  runDirectory: string,
   { scenario, outcome }: Diagnosed,
   { testbed, runtime }: { readonly testbed: Testbed; readonly runtime: Runtime },
 ): Promise<void> {
-  const directory = clearPlace(home);
+  const directory = clearShrunkDirectory(runDirectory);
   makeDirectory(directory);
   const run = { directory, runId: `${testbed.target.name}-shrunk`, started: new Date().toISOString() };
   const isSmall =
     outcome.operations <= TRACED_MAX.operations && outcome.simulatedMs <= TRACED_MAX.simulatedMs;
   const trace = isSmall && runtime.isOpaque !== true;
-  await writeRun(scenario, testbed, { store: home, run, reporters: [], trace, wasChecked: true });
+  await writeRun(scenario, testbed, { store: runDirectory, run, reporters: [], trace, wasChecked: true });
   discardDisks(directory, scenario.nodes);
   const file = join(directory, RUN_FILES.trace);
   if (trace && statSync(file).size > TRACED_MAX.bytes) rmSync(file);
 }
 
-/** A real run cannot be made again, so this stores the try that has failed. Undefined if it names no problem. */
+/**
+ * A real run cannot be repeated exactly, so this copies the attempt that failed. Undefined if it has no problem to
+ * show.
+ */
 export async function storeRealShrunkRun(
-  home: string,
+  runDirectory: string,
   { outcome }: Diagnosed,
 ): Promise<Diagnosis | undefined> {
-  const directory = clearPlace(home);
+  const directory = clearShrunkDirectory(runDirectory);
   if (outcome.directory === undefined) return undefined;
   cpSync(outcome.directory, directory, { recursive: true });
   const { plan, results, history } = await loadRun(directory);
   const { checker, problem } = findHeadline(results) ?? {};
   if (checker === undefined || problem === undefined || results.startedMs === undefined) return undefined;
-  const named = [...(problem.operations ?? []), ...(problem.culprit === undefined ? [] : [problem.culprit])];
+  const citedIndices = [
+    ...(problem.operations ?? []),
+    ...(problem.culprit === undefined ? [] : [problem.culprit]),
+  ];
   return {
     runtime: plan.runtime,
     operations: outcome.operations,
@@ -64,7 +70,7 @@ export async function storeRealShrunkRun(
     concurrency: plan.concurrency,
     checker,
     problem,
-    history: toHistory(callsAt(named, history)),
+    history: toHistory(callsAt(citedIndices, history)),
     faults: results.faults,
     startedMs: results.startedMs,
   };

@@ -47,34 +47,34 @@ export interface StoredFailure extends Omit<FoundFailure, 'shrunk'> {
 }
 
 export type Destination = Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'invocation' | 'wasChecked'>;
-type Written = Pick<StoredFailure, 'directory' | 'record'>;
+type StoredRunFields = Pick<StoredFailure, 'directory' | 'record'>;
 
 /** Time limit for checks in a pool process. A hanging checker must time out before the pool kills the process. */
 const POOL_CHECK_MS = 30_000;
 /** After an interruption, a run that ends within this time still gets its report. */
-const INTERRUPTED_MS = 3000;
+const INTERRUPT_GRACE_MS = 3000;
 
 /** The fields of a repro that say where its scenario has just failed. */
 export async function locateFailure(runtime: Runtime): Promise<Pick<Repro, 'runtime' | 'setup'>> {
   return { runtime: runtime.name, setup: await runtime.identify?.() };
 }
 
-/** A real run cannot be made again, so it must have its directory already. */
+/** A real run already has its directory. A simulated run that was made in memory is run again to get one. */
 export async function storeFailure(
   { scenario, failure, directory }: FoundFailure,
   destination: Destination,
   context: FailureContext,
 ): Promise<StoredFailure> {
-  const where = await locateFailure(context.runtime);
+  const runtimeFields = await locateFailure(context.runtime);
   if (directory !== undefined) {
     const record = await loadRun(directory);
-    const repro = { scenario: asListOrRecipe(scenario, record.history), failure, ...where };
+    const repro = { scenario: asListOrRecipe(scenario, record.history), failure, ...runtimeFields };
     return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
   }
   const killsProcess = isFatal(failure.kind);
   const wasChecked = !killsProcess && findKind(context.testbed.target).isSlowToSimulate === true;
   const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
-  const file = keepRepro(written.directory, { scenario, failure, ...where });
+  const file = keepRepro(written.directory, { scenario, failure, ...runtimeFields });
   return { scenario, failure, ...written, file, isRerun: true };
 }
 
@@ -84,7 +84,7 @@ export function storeSimulated(
   destination: Destination,
   { testbed, evaluator, watch }: FailureContext,
   killsProcess = false,
-): Promise<Written> {
+): Promise<StoredRunFields> {
   return withProgress('saving the failing run', watch, async () => {
     const run = destination.run ?? createRun(destination.store, testbed.target.name, scenario.seed);
     const { directory } = run;
@@ -109,12 +109,12 @@ export function storeSimulated(
 }
 
 function delayAbort(signal: AbortSignal): AbortSignal {
-  const late = new AbortController();
-  const abortSoon = (): void => void setTimeout(() => late.abort(), INTERRUPTED_MS).unref();
+  const delayed = new AbortController();
+  const abortSoon = (): void => void setTimeout(() => delayed.abort(), INTERRUPT_GRACE_MS).unref();
   if (signal.aborted) abortSoon();
-  // A signal of its own, because the listeners of many stored runs would pile up on the caller's.
+  // Listens on a derived signal, so that the listeners of many runs do not pile up on the caller's signal.
   else AbortSignal.any([signal]).addEventListener('abort', abortSoon);
-  return late.signal;
+  return delayed.signal;
 }
 
 /** Writes `repro.json`, and returns the path to replay: the run's directory if the file does not fit on the disk. */

@@ -25,6 +25,7 @@ export function summarizeFailure(
   { name, simulates, isOpaque }: Runtime,
 ): FailureSummary {
   const story = record?.results.valid === false ? buildStory(record) : undefined;
+  const isShrunk = shrunk !== undefined && !shrunk.unchanged;
   const repro = { scenario, runtime: name };
   return {
     kind: failure.kind,
@@ -39,10 +40,7 @@ export function summarizeFailure(
       exchanges:
         story?.scene.exchanges && formatExchanges(story.scene.exchanges, TABLE.columns, EXCHANGE_LINES),
       clientHint: story?.problem.clientHint,
-      cause:
-        shrunk === undefined || shrunk.unchanged
-          ? story && buildGroupStory(story.group, story.run).cause
-          : undefined,
+      cause: story && !isShrunk ? buildGroupStory(story.group, story.run).cause : undefined,
       place: story?.problem.place,
       certain: describeDecidingEvent(story).at(0),
       report: record && fromHere(join(directory, 'report.html')),
@@ -75,7 +73,7 @@ function summarizeShrinking(
 
 /** Rare paths and options come first, because the summary may have no room for the rest. */
 function listRandomChoices(scenario: Scenario): string[] {
-  const prefixes = {
+  const prefixBySubject = {
     start: '',
     'rare paths': '',
     options: 'options ',
@@ -83,7 +81,7 @@ function listRandomChoices(scenario: Scenario): string[] {
     habit: 'clients ',
   };
   const variety = varietyOf(scenario);
-  return Object.entries(prefixes).flatMap(([subject, prefix]) =>
-    variety.filter((one) => one.subject === subject).map(({ words }) => prefix + words),
+  return Object.entries(prefixBySubject).flatMap(([subject, prefix]) =>
+    variety.filter((choice) => choice.subject === subject).map(({ words }) => prefix + words),
   );
 }

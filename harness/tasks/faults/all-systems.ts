@@ -42,13 +42,14 @@ function listColumns(): Record<string, RuntimeAbilities[]> {
 
 function formatRuntimes({ family, ways }: FaultRow): string {
   const names = Object.keys(ways);
-  const able = names.filter(
+  const supporting = names.filter(
     (name) => ways[name] !== null && !(family === 'membership' && WITHOUT_MEMBERSHIP.has(name)),
   );
-  const unable = names.filter((name) => !able.includes(name));
-  if (able.length === 0) return 'none';
-  if (unable.length === 0) return 'all';
-  return able.length > 2 * unable.length ? `all but ${unable.join(', ')}` : able.join(', ');
+  const lacking = names.filter((name) => !supporting.includes(name));
+  if (supporting.length === 0) return 'none';
+  if (lacking.length === 0) return 'all';
+  // Naming the exceptions is shorter if there are few of them.
+  return supporting.length > 2 * lacking.length ? `all but ${lacking.join(', ')}` : supporting.join(', ');
 }
 
 /** One row for each group of kinds with the same support. A row without kinds covers all that no other row names. */
@@ -59,14 +60,15 @@ function listFamilyRows(family: FaultFamily, columns: readonly RuntimeAbilities[
     cells: rowsByColumn.map((rows) => formatRuntimes(rows[index])),
   }));
   const groups = groupBy(kinds, ({ cells }) => cells);
-  // A form that the user writes out, such as a list of nodes, has no name that a row could list.
-  const plain = groups.find(
+  // The row without kinds is the only group, or else the group with an explicit fault such as `partition:n1/n2`, which
+  // has no name to list.
+  const defaultGroup = groups.find(
     (group) => groups.length === 1 || group.some(({ kind }) => !(kind in family.kinds)),
   );
-  const named = groups.filter((group) => group !== plain);
+  const namedGroups = groups.filter((group) => group !== defaultGroup);
   return [
-    ...(plain === undefined ? [] : [[`\`${family.name}\``, ...plain[0].cells]]),
-    ...named.map((group) => [
+    ...(defaultGroup === undefined ? [] : [[`\`${family.name}\``, ...defaultGroup[0].cells]]),
+    ...namedGroups.map((group) => [
       `\`${family.name}:${group.map(({ kind }) => kind).join('+')}\``,
       ...group[0].cells,
     ]),
@@ -77,6 +79,6 @@ export function formatAllSystemsMarkdown(families: readonly FaultFamily[]): stri
   const columns = listColumns();
   const head = ['Fault', ...Object.keys(columns)];
   const rows = families.flatMap((family) => listFamilyRows(family, Object.values(columns)));
-  const [first, ...others] = [head, ...rows].map((cells) => `| ${cells.join(' | ')} |`);
-  return [first, `|${'---|'.repeat(head.length)}`, ...others].join('\n');
+  const [headLine, ...rowLines] = [head, ...rows].map((cells) => `| ${cells.join(' | ')} |`);
+  return [headLine, `|${'---|'.repeat(head.length)}`, ...rowLines].join('\n');
 }

@@ -28,14 +28,15 @@ export async function findChoices(reference: string | undefined, param?: string)
     try {
       const runtime = await registry.resolveRuntime(target, module, { runtime: name });
       runtimes.push(runtime);
-      const found = await runtime.probe();
-      if (!found.available) obstacles.push(`${name} is not available here: ${found.detail}; ${found.remedy}`);
+      const availability = await runtime.probe();
+      if (!availability.available)
+        obstacles.push(`${name} is not available here: ${availability.detail}; ${availability.remedy}`);
     } catch (error) {
       if (!(error instanceof UsageError)) throw error;
       obstacles.push(`${name} is not available here: ${error.message}`);
     }
   }
   if (runtimes.length === 0) throw new UsageError(obstacles.join('\n'));
-  const able = runtimes.flatMap((runtime) => listUsableFamilies(registry.faults, runtime, target));
-  return { faults: registry.faults.filter((family) => able.includes(family)), runtimes, obstacles };
+  const usable = runtimes.flatMap((runtime) => listUsableFamilies(registry.faults, runtime, target));
+  return { faults: registry.faults.filter((family) => usable.includes(family)), runtimes, obstacles };
 }

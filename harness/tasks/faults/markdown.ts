@@ -48,7 +48,7 @@ const KINDS_TITLE =
 function listKinds(rows: readonly FaultRow[]): string[] {
   const wholeFamilies = groupByNeeds(rows).filter((group) => isWholeFamily(group, rows));
   const kinds = wholeFamilies.map((group) => [group[0].family, joinKinds(group)] as const);
-  return titledList(KINDS_TITLE, kinds);
+  return formatTitledList(KINDS_TITLE, kinds);
 }
 
 /** Lists the mechanisms of faults, grouped by the runtimes that share them and by native or emulated. */
@@ -64,14 +64,17 @@ function listMechanisms(runtimes: readonly RuntimeAbilities[], rows: readonly Fa
   });
   return groupBy(mechanisms, ({ title }) => title).flatMap((group) => {
     const entries = group.map(({ entry }) => entry);
-    return titledList(group[0].title, entries);
+    return formatTitledList(group[0].title, entries);
   });
 }
 
 const MARKDOWN_COLUMNS = 120;
 
 /** A title and a list, or nothing if the list is empty. Names that have the same text share an item. */
-function titledList(title: string, entries: readonly (readonly [name: string, text: string])[]): string[] {
+function formatTitledList(
+  title: string,
+  entries: readonly (readonly [name: string, text: string])[],
+): string[] {
   const items = groupBy(entries, ([, text]) => text).map((group) => {
     const item = `${group.map(([name]) => `\`${name}\``).join(', ')}: ${group[0][1]}`;
     return `- ${wrapAtCommas(item, MARKDOWN_COLUMNS - '- '.length).join('\n  ')}`;

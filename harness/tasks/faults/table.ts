@@ -1,10 +1,13 @@
 /**
- * The table of faults and runtimes. It follows only from the abilities that fault families need and runtimes have, so
- * it is always true.
+ * The table of which runtime can inject which fault. It is computed from the abilities that fault families need and
+ * runtimes have, so it cannot get out of date.
  */
 import type { Abilities, Ability, Way } from '../../cluster/abilities.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { requiredAbilities, findInjectionMethod, type FaultFamily } from '../../cluster/fault.ts';
+
+const NAME_WIDTH_MAX = 60;
+const CELL_WIDTH = 12;
 
 export interface FaultRow {
   readonly family: string;
@@ -38,6 +41,7 @@ export function faultRows(
   });
 }
 
+/** Compares keys by value, so that a key can be a list or an object. */
 export function groupBy<T>(items: readonly T[], getKey: (item: T) => unknown): T[][] {
   return [...Map.groupBy(items, (item) => JSON.stringify(getKey(item))).values()];
 }
@@ -52,25 +56,25 @@ export function formatFaultsText(rows: readonly FaultRow[], runtimes: readonly R
     name: `${group[0].family}: ${joinKinds(group)}`,
     ways: group[0].ways,
   }));
-  const width = Math.min(60, Math.max(...groups.map(({ name }) => name.length)));
-  const cells = (texts: readonly string[]): string =>
+  const width = Math.min(NAME_WIDTH_MAX, Math.max(...groups.map(({ name }) => name.length)));
+  const formatCells = (texts: readonly string[]): string =>
     texts
-      .map((text) => text.padEnd(12))
+      .map((text) => text.padEnd(CELL_WIDTH))
       .join('')
       .trimEnd();
   const table = groups.flatMap(({ name, ways }) => {
     const [first, ...rest] = wrapAtCommas(name, width);
-    const means = cells(runtimes.map((runtime) => formatMeans(ways[runtime.name])));
+    const means = formatCells(runtimes.map((runtime) => formatMeans(ways[runtime.name])));
     return [`  ${first.padEnd(width)}  ${means}`, ...rest.map((line) => `      ${line}`)];
   });
   const how = runtimes.map(({ name, abilities }) =>
-    [`How ${name} does it`, ...abilityLines(abilities)].join('\n'),
+    [`How ${name} does it`, ...formatAbilities(abilities)].join('\n'),
   );
-  const head = `  ${'fault'.padEnd(width)}  ${cells(runtimes.map(({ name }) => name))}`;
+  const head = `  ${'fault'.padEnd(width)}  ${formatCells(runtimes.map(({ name }) => name))}`;
   return [[head, ...table].join('\n'), ...how].join('\n\n');
 }
 
-function abilityLines(abilities: Abilities): string[] {
+function formatAbilities(abilities: Abilities): string[] {
   const width = Math.max(0, ...[...abilities.keys()].map((ability) => ability.length));
   return [...abilities].map(
     ([ability, { means, how }]) => `  ${ability.padEnd(width)}  ${means.padEnd(8)}  ${how}`,

@@ -1,7 +1,7 @@
 /**
- * The target of `init --template app` for a project that has a server. What cannot be guessed is a call of `todo`,
- * which ends a test with its line. The first is in `env`, so nothing starts before the user has seen where the
- * application connects: a migration must never reach a database that only its configuration files name.
+ * Generates the target of `init --template app` for a project that has a server. What cannot be guessed becomes a call
+ * of `todo`, which stops the test. The first such call is in `env`, so nothing starts before the user has checked where
+ * the application connects. Otherwise a migration could reach a real database.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,9 +34,9 @@ export function createApplicationTarget(
   const packages = Object.keys({ ...dependencies, ...devDependencies });
   const example = findExampleFile(project);
   const variables = example === undefined ? [] : parseVariables(readProjectFile(project, example));
-  const found = planEnvironment(packages, variables);
-  // An application needs a database, and the user replaces this one more easily than they would add one.
-  const environment = found.databases.size > 0 ? found : planEnvironment(['pg'], variables);
+  const detected = planEnvironment(packages, variables);
+  // If no database is detected, assume PostgreSQL. Replacing it is easier for the user than adding one.
+  const environment = detected.databases.size > 0 ? detected : planEnvironment(['pg'], variables);
   const reads = new Set(environment.settings.flatMap((setting) => setting.reads ?? []));
   const imports = [
     'app',
@@ -46,14 +46,14 @@ export function createApplicationTarget(
   ];
   const procfile = existsSync(join(project, 'Procfile')) ? readProjectFile(project, 'Procfile') : '';
   const system = [
-    ...(found.databases.size > 0
+    ...(detected.databases.size > 0
       ? []
       : ['// TODO: init found no PostgreSQL, MySQL or Redis. Name your database.']),
-    ...writeUses(environment, reads.has(MOCK)),
-    ...writeMigration(findMigration(scripts, packages, manager), manager),
-    ...writeCommand(scripts, manager),
-    ...writeWorkers(findWorkers(scripts, procfile, manager)),
-    ...writeEnvironment(
+    ...formatUses(environment, reads.has(MOCK)),
+    ...formatMigration(findMigration(scripts, packages, manager), manager),
+    ...formatCommand(scripts, manager),
+    ...formatWorkers(findWorkers(scripts, procfile, manager)),
+    ...formatEnvironment(
       environment,
       [...reads].filter((read) => read !== SECRET),
       example,
@@ -106,16 +106,16 @@ function todo(what: string): Record<string, never> {
   };
 }
 
-function writeUses({ databases }: Environment, hasMock: boolean): string[] {
+function formatUses({ databases }: Environment, hasMock: boolean): string[] {
   const mock = [
     '// TODO: this stands for all other services in env. Respond as they do, or give each a mock of its own.',
     `${MOCK}: httpMock(() => new Response('not mocked yet', { status: 501 })),`,
   ];
   const services = [...databases].map(([kind, name]) => `${name}: ${kind}(),`);
-  return writeBlock('uses: {', [...services, ...(hasMock ? mock : [])], '},');
+  return formatBlock('uses: {', [...services, ...(hasMock ? mock : [])], '},');
 }
 
-function writeMigration(command: string | undefined, manager: PackageManager): string[] {
+function formatMigration(command: string | undefined, manager: PackageManager): string[] {
   if (command !== undefined) return [`migrate: ${toLiteral(command)},`];
   return [
     '// TODO: the databases start empty. Unless the application creates its tables, name the command that does.',
@@ -123,7 +123,7 @@ function writeMigration(command: string | undefined, manager: PackageManager): s
   ];
 }
 
-function writeCommand(scripts: Scripts, { name }: PackageManager): string[] {
+function formatCommand(scripts: Scripts, { name }: PackageManager): string[] {
   return [
     ...('build' in scripts
       ? [`// Tests do not build the project. Run \`${name} run build\` before them.`]
@@ -133,16 +133,16 @@ function writeCommand(scripts: Scripts, { name }: PackageManager): string[] {
   ];
 }
 
-function writeWorkers(workers: ReadonlyMap<string, readonly string[] | undefined>): string[] {
+function formatWorkers(workers: ReadonlyMap<string, readonly string[] | undefined>): string[] {
   const lines = [...workers].map(([name, words]) =>
     words === undefined
       ? `// ${toKey(name)}: { command: 'node', args: [] }, // TODO: take its command from the Procfile`
       : `${toKey(name)}: { command: ${toLiteral(words[0])}, args: [${words.slice(1).map(toLiteral).join(', ')}] },`,
   );
-  return lines.length === 0 ? [] : writeBlock('workers: {', lines, '},');
+  return lines.length === 0 ? [] : formatBlock('workers: {', lines, '},');
 }
 
-function writeEnvironment(
+function formatEnvironment(
   { settings }: Environment,
   reads: readonly string[],
   example: string | undefined,
@@ -156,7 +156,7 @@ function writeEnvironment(
       : `// The variables of ${example}, without its addresses and secrets.`,
     '// Tests write and migrate. Set every address and key here: the application may take a missing one from your',
     '// .env or its own configuration, and reach a real service. Neither those nor its scripts may override these.',
-    ...writeBlock(
+    ...formatBlock(
       `env: ({ ${reads.toSorted().join(', ')} }) => ({`,
       [
         "...todo('check that the application gets all its addresses from here, and delete this line'),",
@@ -167,7 +167,7 @@ function writeEnvironment(
   ];
 }
 
-function writeBlock(first: string, lines: readonly string[], last: string): string[] {
+function formatBlock(first: string, lines: readonly string[], last: string): string[] {
   return [first, ...lines.map((line) => `  ${line}`), last];
 }
 

@@ -17,7 +17,7 @@ export const SECRET = 'SECRET';
 
 export interface Setting {
   readonly name: string;
-  /** An expression. It holds nothing of the example but a harmless value. */
+  /** The value, as a JavaScript expression. It contains text from the example only if that text is harmless. */
   readonly code: string;
   /** The names that the expression reads, such as `db` or `port`. */
   readonly reads?: readonly string[];
@@ -26,15 +26,21 @@ export interface Setting {
 }
 
 export interface Environment {
-  /** By their names in `uses`. Empty if none was found. */
+  /** The name under `uses` for each kind of database that was found. */
   readonly databases: ReadonlyMap<Database, string>;
   readonly settings: readonly Setting[];
 }
 
 const KNOWN_SCHEME = /^(?:amqp|mongodb|nats|mqtt|smtp|ws)/;
-/** The start of the names that describe the application's own server. */
-const OWN = /^(?:APP|APPLICATION|SERVER|HTTP|API|WEB|NODE|BACKEND|BIND|LISTEN)?$/;
-const OWN_URL = /^(?:(?:APP|SITE|SERVER|PUBLIC|BASE|BACKEND|NEXTAUTH|BETTER_AUTH)(?:_BASE)?)?$/;
+/** Prefixes of variables that describe the application's own server, as in APP_PORT or PUBLIC_URL. */
+const OWN_SERVER_PREFIX = /^(?:APP|APPLICATION|SERVER|HTTP|API|WEB|NODE|BACKEND|BIND|LISTEN)?$/;
+const OWN_URL_PREFIX = /^(?:(?:APP|SITE|SERVER|PUBLIC|BASE|BACKEND|NEXTAUTH|BETTER_AUTH)(?:_BASE)?)?$/;
+
+const SERVICE_FIELDS: Partial<Record<Part, string>> = {
+  hostAndPort: 'addresses[0]',
+  url: 'url',
+  port: 'port',
+};
 
 const HARMLESS_WORDS = new Set(
   (
@@ -52,9 +58,11 @@ export function planEnvironment(packages: readonly string[], variables: readonly
   const settings = all.flatMap((variable, at) => {
     const kind = owners[at];
     const service = kind && databases.get(kind);
-    return (kind && service && connect(variable, kind, service)) || (setOther(variable, all) ?? []);
+    const ofDatabase = kind && service ? setDatabaseVariable(variable, kind, service) : undefined;
+    return ofDatabase ?? setOtherVariable(variable, all) ?? [];
   });
-  const guessed = [...databases]
+  // A database that no variable refers to gets the usual variable for its URL.
+  const guessedUrls = [...databases]
     .filter(([, service]) => !settings.some(({ reads }) => reads?.includes(service)))
     .map(([kind, service]) => ({
       name: nameUrlVariable(kind),
@@ -63,31 +71,32 @@ export function planEnvironment(packages: readonly string[], variables: readonly
       todo: 'use the name that the application reads',
     }));
   const port = { name: 'PORT', code: 'port', reads: ['port'] };
-  const byName = new Map([port, ...settings, ...guessed].map((setting) => [setting.name, setting]));
+  const byName = new Map([port, ...settings, ...guessedUrls].map((setting) => [setting.name, setting]));
   return { databases, settings: [...byName.values()] };
 }
 
-function connect({ name, part }: Parsed, kind: Database, service: string): Setting | undefined {
+function setDatabaseVariable({ name, part }: Parsed, kind: Database, service: string): Setting | undefined {
   if (part === undefined) return undefined;
   const value = findFixedValue(kind, part);
-  if (value === undefined) return pointTo(service, name, part);
+  if (value === undefined) return pointToService(service, name, part);
   return { name, code: typeof value === 'string' ? `'${value}'` : String(value) };
 }
 
-function pointTo(service: string, name: string, part: Part | undefined): Setting {
-  const field = part === 'hostAndPort' ? 'addresses[0]' : part === 'url' || part === 'port' ? part : 'host';
+function pointToService(service: string, name: string, part: Part | undefined): Setting {
+  const field = (part && SERVICE_FIELDS[part]) ?? 'host';
   return { name, code: `${service}.${field}`, reads: [service] };
 }
 
 /** Undefined for an optional variable that names neither an address nor a secret. */
-function setOther(variable: Parsed, all: readonly Parsed[]): Setting | undefined {
+function setOtherVariable(variable: Parsed, all: readonly Parsed[]): Setting | undefined {
   const { name, value, words, part, isOptional } = variable;
-  if (isAddress(variable) || part === 'port') return setOwnAddress(variable) ?? redirect(variable, all);
-  // `TOKEN_TTL` and `MAX_TOKENS` are only about secrets.
-  const endsInSecret = !/(?<!S)S$/.test(words) && namesSecretVariable(words.replace(/.*_/, ''));
-  const isHarmless =
-    !endsInSecret &&
-    (HARMLESS_WORDS.has(value.toLowerCase()) || (QUANTITY.test(value) && QUANTITY_NAME.test(words)));
+  if (isAddress(variable) || part === 'port') return setOwnAddress(variable) ?? redirectToMock(variable, all);
+  // `API_TOKEN` holds a secret. `TOKEN_TTL` and the plural `MAX_TOKENS` only mention secrets.
+  const isPlural = /(?<!S)S$/.test(words);
+  const lastWord = words.replace(/.*_/, '');
+  const holdsSecret = !isPlural && namesSecretVariable(lastWord);
+  const isQuantity = QUANTITY.test(value) && QUANTITY_NAME.test(words);
+  const isHarmless = !holdsSecret && (HARMLESS_WORDS.has(value.toLowerCase()) || isQuantity);
   if (!isHarmless && namesSecretVariable(words)) return { name, code: SECRET, reads: [SECRET] };
   if (isOptional) return undefined;
   if (isHarmless || value === '') return { name, code: `'${value}'` };
@@ -97,18 +106,18 @@ function setOther(variable: Parsed, all: readonly Parsed[]): Setting | undefined
 function setOwnAddress({ name, part, group, scheme = 'http' }: Parsed): Setting | undefined {
   if (part === 'hostAndPort') return undefined;
   if (part === 'url')
-    return OWN_URL.test(group) && scheme.startsWith('http')
+    return OWN_URL_PREFIX.test(group) && scheme.startsWith('http')
       ? { name, code: '`http://${host}:${port}`', reads: ['host', 'port'] }
       : undefined;
   const code = part === 'port' ? 'port' : 'host';
-  return OWN.test(group) ? { name, code, reads: [code] } : undefined;
+  return OWN_SERVER_PREFIX.test(group) ? { name, code, reads: [code] } : undefined;
 }
 
-function redirect({ name, part, group, scheme = '' }: Parsed, all: readonly Parsed[]): Setting {
+function redirectToMock({ name, part, group, scheme = '' }: Parsed, all: readonly Parsed[]): Setting {
   if (part === 'port' && !all.some((other) => other.group === group && isAddress(other)))
     return { name, code: '0', todo: 'instances cannot share a port; 0 lets each pick a free one' };
   const protocol = KNOWN_SCHEME.exec(scheme)?.[0];
-  if (protocol === undefined) return pointTo(MOCK, name, part);
+  if (protocol === undefined) return pointToService(MOCK, name, part);
   const todo = 'the mock speaks only HTTP; if tests need this service, add a service(…) to uses';
   return { name, code: `\`${protocol}://\${${MOCK}.host}:\${${MOCK}.port}\``, reads: [MOCK], todo };
 }

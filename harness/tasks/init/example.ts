@@ -1,6 +1,5 @@
 /**
- * The target and the configuration that `init` writes. They are texts in a module, because the build ships only what it
- * compiles. test/e2e/project/package.test.ts checks their types and runs them.
+ * The target and the configuration that `init` writes. They are strings, because the package has only compiled files.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,11 +40,11 @@ export function createExample(project: string, template: TemplateName, manager: 
   const target = findFile('splitbrain.target');
   const config = findFile('splitbrain.config');
   // A project that has a configuration has its own targets, and may have deleted the example.
-  const hasOwn = exists(config) && !exists(target);
+  const hasOwnTargets = exists(config) && !exists(target);
   if (template === 'cluster')
     return {
       files: [
-        ...(hasOwn ? [] : [createTarget(target, isCommonJs)]),
+        ...(hasOwnTargets ? [] : [createTarget(target, isCommonJs)]),
         createConfiguration(config, listCounterTests(target)),
       ],
       packages: [],
@@ -54,13 +53,13 @@ export function createExample(project: string, template: TemplateName, manager: 
     };
   // An application was asked for by name, so it is written beside whatever the project has.
   if (hasServer(project)) {
-    const own = findFile(APPLICATION_TARGET);
-    const { packages, ...file } = createApplicationTarget(project, manager, own);
+    const appTarget = findFile(APPLICATION_TARGET);
+    const { packages, ...file } = createApplicationTarget(project, manager, appTarget);
     return {
-      files: [file, configure(config, own, listApplicationTests(own))],
+      files: [file, createConfigurationFor(config, appTarget, listApplicationTests(appTarget))],
       packages,
-      sentence: `Fill in each TODO in ${own} (see docs/applications.md), and search for races:`,
-      command: `races ./${own}`,
+      sentence: `Fill in each TODO in ${appTarget} (see docs/applications.md), and search for races:`,
+      command: `races ./${appTarget}`,
     };
   }
   const shopTarget = `shop.target.${extension}`;
@@ -68,7 +67,7 @@ export function createExample(project: string, template: TemplateName, manager: 
     files: [
       createShop(`shop.${extension}`),
       createShopTarget(shopTarget, `shop.${extension.replace('ts', 'js')}`),
-      configure(config, shopTarget, listShopTests(shopTarget)),
+      createConfigurationFor(config, shopTarget, listShopTests(shopTarget)),
     ],
     packages: SHOP_PACKAGES,
     sentence: 'Search for races. That finds both bugs of the shop; see docs/tutorial-app.md:',
@@ -77,7 +76,7 @@ export function createExample(project: string, template: TemplateName, manager: 
 }
 
 /** A configuration for a target, or the advice to add the target to the one that exists. */
-function configure(path: string, target: string, tests: readonly string[]): Template {
+function createConfigurationFor(path: string, target: string, tests: readonly string[]): Template {
   const configuration = createConfiguration(path, tests);
   const ifKept = (existing: string): string | undefined =>
     existing.includes(target)

@@ -13,7 +13,7 @@ export function github(project: string, manager: PackageManager, preparation: Pr
     files: [
       {
         path: posix.join(location.top, `.github/workflows/${location.name}.yml`),
-        text: workflow(location, manager, preparation),
+        text: formatWorkflow(location, manager, preparation),
       },
     ],
     steps: [
@@ -25,13 +25,13 @@ export function github(project: string, manager: PackageManager, preparation: Pr
   };
 }
 
-function workflow(
+function formatWorkflow(
   { directory, name }: ProjectLocation,
   manager: PackageManager,
   preparation: Preparation,
 ): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
-  const journals = 'splitbrain-${{ github.run_id }}-${{ matrix.shard }}-';
+  const journalCacheKey = 'splitbrain-${{ github.run_id }}-${{ matrix.shard }}-';
   const downloads = '${{ runner.temp }}/downloads';
   const hashed = [posix.join(manager.root, manager.files[0]), 'package.json'].map(
     (file) => `'${posix.join(directory, file)}'`,
@@ -97,15 +97,15 @@ ${installation}
       - uses: actions/cache/restore@v5
         with:
           path: ${path('store/gate')}
-          key: ${journals}\${{ github.run_attempt }}
-          restore-keys: ${journals}
+          key: ${journalCacheKey}\${{ github.run_attempt }}
+          restore-keys: ${journalCacheKey}
       - name: Run this shard
         run: ${manager.exec} splitbrain suite --shard "$SHARD" --base "$BASE" \${PROFILE:+--profile "$PROFILE"}
       - if: always()
         uses: actions/cache/save@v5
         with:
           path: ${path('store/gate')}
-          key: ${journals}\${{ github.run_attempt }}
+          key: ${journalCacheKey}\${{ github.run_attempt }}
       # Each attempt has its own name, so that a repeated shard cannot erase a violation.
       - if: always()
         uses: actions/upload-artifact@v6

@@ -12,7 +12,7 @@ export function gitlab(project: string, manager: PackageManager, preparation: Pr
   const file = `.gitlab/${location.name}.yml`;
   return {
     files: [
-      { path: posix.join(location.top, file), text: jobs(location, manager, preparation) },
+      { path: posix.join(location.top, file), text: formatJobs(location, manager, preparation) },
       {
         path: posix.join(location.top, '.gitlab-ci.yml'),
         text: `include:\n  - local: ${file}\n`,
@@ -29,7 +29,7 @@ export function gitlab(project: string, manager: PackageManager, preparation: Pr
   };
 }
 
-function jobs(
+function formatJobs(
   { directory, name }: ProjectLocation,
   manager: PackageManager,
   preparation: Preparation,

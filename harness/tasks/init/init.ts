@@ -15,7 +15,7 @@ import {
   type Step,
   type Template,
   findModule,
-  installationSteps,
+  listInstallationSteps,
   isInRepository,
   isTracked,
   listPackageSteps,
@@ -39,7 +39,7 @@ interface Outcome {
   readonly remark?: string | undefined;
 }
 
-function write({
+function writeUnlessExists({
   path,
   text,
   ifKept = () => 'the file already exists; to replace it, delete it and run init again',
@@ -57,18 +57,22 @@ function ignoreStore(project: string): Outcome {
   const existing = existsSync(GITIGNORE) ? readFileSync(GITIGNORE, 'utf8') : undefined;
   const lacks = (name: string): boolean => !new RegExp(`^/?${name}/?\\s*$`, 'm').test(existing ?? '');
   // Some projects keep sources in store/. Ignoring that folder would hide their new files from git.
-  const isTaken = isTracked(project, 'store');
-  const lines = ['node_modules', ...(isTaken ? [] : ['store'])].filter(lacks).map((name) => `/${name}/`);
+  const isStoreTracked = isTracked(project, 'store');
+  const lines = ['node_modules', ...(isStoreTracked ? [] : ['store'])]
+    .filter(lacks)
+    .map((name) => `/${name}/`);
   const lineEnd = /[^\n]$/.test(existing ?? '') ? '\n' : '';
-  if (lines.length > 0) appendFileSync(GITIGNORE, `${lineEnd}${lines.join('\n')}\n`);
-  const verb = lines.length === 0 ? 'kept' : existing === undefined ? 'wrote' : 'added to';
-  const warning =
-    'git tracks files in store/, where splitbrain writes its results; ' +
-    'choose a different directory with --out, and add it to .gitignore';
-  return { verb, remark: isTaken ? warning : verb === 'added to' ? lines.join(' ') : undefined };
+  const warning = isStoreTracked
+    ? 'git tracks files in store/, where splitbrain writes its results; ' +
+      'choose a different directory with --out, and add it to .gitignore'
+    : undefined;
+  if (lines.length === 0) return { verb: 'kept', remark: warning };
+  appendFileSync(GITIGNORE, `${lineEnd}${lines.join('\n')}\n`);
+  if (existing === undefined) return { verb: 'wrote', remark: warning };
+  return { verb: 'added to', remark: warning ?? lines.join(' ') };
 }
 
-function commitSteps(manager: PackageManager, pipeline: Pipeline | undefined): Step[] {
+function listCommitSteps(manager: PackageManager, pipeline: Pipeline | undefined): Step[] {
   if (pipeline === undefined)
     return [
       ['Add a CI pipeline (github, gitlab or kubernetes):', `${manager.exec} splitbrain init --ci github`],
@@ -91,10 +95,14 @@ function commitSteps(manager: PackageManager, pipeline: Pipeline | undefined): S
 }
 
 /**
- * A target that starts the project's own server needs its build. Each CI job finds out anew which databases the suite
- * needs, and whether it needs containers. Pods have no Docker.
+ * The commands that a CI job runs before the suite. A target that starts the project's server needs the project's
+ * build. `doctor --install` provides what the suite needs at that time, except Docker in a pod.
  */
-function prepareJob(project: string, { ci, template }: InitOptions, manager: PackageManager): Preparation {
+function listPreparationCommands(
+  project: string,
+  { ci, template }: InitOptions,
+  manager: PackageManager,
+): Preparation {
   const startsServer =
     findModule(project, APPLICATION_TARGET) !== undefined || (template === 'app' && hasServer(project));
   const needsBuild = startsServer && readManifest(project)?.scripts?.['build'] !== undefined;
@@ -118,11 +126,13 @@ export function initProject(options: InitOptions, onFile: (path: string, outcome
   // All checks that can fail come before the first file is written.
   const manager = findPackageManager(project);
   const pipeline =
-    ci === undefined ? undefined : PIPELINES[ci](project, manager, prepareJob(project, options, manager));
-  const installation = installationSteps(project, manager);
+    ci === undefined
+      ? undefined
+      : PIPELINES[ci](project, manager, listPreparationCommands(project, options, manager));
+  const installation = listInstallationSteps(project, manager);
   const example = createExample(project, template, manager);
   const files = [...example.files, ...(pipeline?.files ?? [])];
-  for (const file of files) update(file.path, () => write(file));
+  for (const file of files) update(file.path, () => writeUnlessExists(file));
   update(GITIGNORE, () => ignoreStore(project));
   const repository: Step[] = isInRepository(project) ? [] : [['Create a git repository:', 'git init']];
   return [
@@ -131,6 +141,6 @@ export function initProject(options: InitOptions, onFile: (path: string, outcome
     ...installation,
     ...listPackageSteps(project, manager, example.packages),
     [example.sentence, `${manager.exec} splitbrain ${example.command}`],
-    ...commitSteps(manager, pipeline),
+    ...listCommitSteps(manager, pipeline),
   ];
 }

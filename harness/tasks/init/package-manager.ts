@@ -31,7 +31,7 @@ export interface PackageManager {
 }
 
 const Dependencies = z.looseObject({ splitbrain: z.string().optional() }).optional();
-/** People keep comments among their scripts, also as lists. */
+/** Some projects keep comments among their scripts, also as lists, so other values than strings are tolerated. */
 const Scripts = z.record(z.string(), z.string().catch(''));
 const Manifest = z.object({
   name: z.string().optional().catch(undefined),
@@ -67,52 +67,74 @@ export function readManifest(directory: string): z.infer<typeof Manifest> | unde
   }
 }
 
+/** What the root of the project's workspace shows about its package manager. */
+interface WorkspaceRoot {
+  readonly root: string;
+  readonly isProjectTheRoot: boolean;
+  /** The major version in the field `packageManager` of package.json, if there is such a field. */
+  readonly pinnedMajor: string | undefined;
+  readonly has: (file: string) => boolean;
+  readonly read: (file: string) => string;
+}
+
 export function findPackageManager(project: string): PackageManager {
   const directory = findWorkspaceRoot(project, project) ?? project;
   const root = relative(project, directory) || '.';
-  const has = (file: string): boolean => existsSync(join(directory, file));
-  const read = (file: string): string => tryReadFile(join(directory, file));
   const pinned = /^(npm|pnpm|yarn)@(\d*)/.exec(readManifest(directory)?.packageManager ?? '');
-  const name = pinned?.[1] ?? MARKERS.find(([file]) => has(file))?.[1];
-  const isRoot = root === '.' && readWorkspaces(directory) !== undefined;
-  if (name === 'pnpm') {
-    const major = pinned?.[2] ?? findPnpmVersion(read);
-    const undecided =
-      Number(major) < 11 ? [] : INSTALL_SCRIPTS.filter((it) => !read(PNPM_WORKSPACE).includes(it));
-    const flags = [...(isRoot ? ['--workspace-root'] : []), ...undecided.map((it) => `--allow-build=!${it}`)];
-    const addByName = ['pnpm add --save-dev', ...flags.map(quoted)].join(' ');
-    return {
-      name,
-      root,
-      files: ['pnpm-lock.yaml', ...[PNPM_WORKSPACE].filter(has)],
-      setup: [pinned ? COREPACK : `npm install --global pnpm@${major}`],
-      install: 'pnpm install --frozen-lockfile --prod=false',
-      installUnlocked: 'pnpm install --no-lockfile --prod=false',
-      cacheVariable: 'PNPM_HOME',
-      exec: 'pnpm exec',
-      add: (archive) => `${addByName} ${quoted(archive)}`,
-      addByName,
-    };
-  }
-  if (name !== 'yarn')
-    return {
-      name: 'npm',
-      root,
-      files: [has('npm-shrinkwrap.json') ? 'npm-shrinkwrap.json' : 'package-lock.json'],
-      setup: [],
-      install: 'npm ci --include=dev',
-      installUnlocked: 'npm install --include=dev --no-package-lock',
-      cacheVariable: 'npm_config_cache',
-      exec: 'npx --no-install',
-      add: (archive) => `npm install --save-dev ${quoted(archive)}`,
-      addByName: 'npm install --save-dev',
-    };
-  const isClassic = pinned
-    ? pinned[2] === '1'
-    : !has('.yarnrc.yml') && !read('yarn.lock').includes('__metadata:');
-  const flags = isClassic && isRoot ? '--dev --ignore-workspace-root-check' : '--dev';
+  const workspace: WorkspaceRoot = {
+    root,
+    isProjectTheRoot: root === '.' && readWorkspaces(directory) !== undefined,
+    pinnedMajor: pinned?.[2],
+    has: (file) => existsSync(join(directory, file)),
+    read: (file) => tryReadFile(join(directory, file)),
+  };
+  const name = pinned?.[1] ?? MARKERS.find(([file]) => workspace.has(file))?.[1];
+  if (name === 'pnpm') return describePnpm(workspace);
+  return name === 'yarn' ? describeYarn(workspace) : describeNpm(workspace);
+}
+
+function describeNpm({ root, has }: WorkspaceRoot): PackageManager {
   return {
-    name,
+    name: 'npm',
+    root,
+    files: [has('npm-shrinkwrap.json') ? 'npm-shrinkwrap.json' : 'package-lock.json'],
+    setup: [],
+    install: 'npm ci --include=dev',
+    installUnlocked: 'npm install --include=dev --no-package-lock',
+    cacheVariable: 'npm_config_cache',
+    exec: 'npx --no-install',
+    add: (archive) => `npm install --save-dev ${quoted(archive)}`,
+    addByName: 'npm install --save-dev',
+  };
+}
+
+function describePnpm({ root, isProjectTheRoot, pinnedMajor, has, read }: WorkspaceRoot): PackageManager {
+  const major = pinnedMajor ?? findPnpmVersion(read);
+  const scriptsToDeny =
+    Number(major) < 11 ? [] : INSTALL_SCRIPTS.filter((name) => !read(PNPM_WORKSPACE).includes(name));
+  const flags = scriptsToDeny.map((name) => `--allow-build=!${name}`);
+  if (isProjectTheRoot) flags.unshift('--workspace-root');
+  const addByName = ['pnpm add --save-dev', ...flags.map(quoted)].join(' ');
+  return {
+    name: 'pnpm',
+    root,
+    files: ['pnpm-lock.yaml', ...[PNPM_WORKSPACE].filter(has)],
+    setup: [pinnedMajor !== undefined ? COREPACK : `npm install --global pnpm@${major}`],
+    install: 'pnpm install --frozen-lockfile --prod=false',
+    installUnlocked: 'pnpm install --no-lockfile --prod=false',
+    cacheVariable: 'PNPM_HOME',
+    exec: 'pnpm exec',
+    add: (archive) => `${addByName} ${quoted(archive)}`,
+    addByName,
+  };
+}
+
+function describeYarn({ root, isProjectTheRoot, pinnedMajor, has, read }: WorkspaceRoot): PackageManager {
+  const hasModernFiles = has('.yarnrc.yml') || read('yarn.lock').includes('__metadata:');
+  const isClassic = pinnedMajor === undefined ? !hasModernFiles : pinnedMajor === '1';
+  const flags = isClassic && isProjectTheRoot ? '--dev --ignore-workspace-root-check' : '--dev';
+  return {
+    name: 'yarn',
     root,
     files: isClassic ? ['yarn.lock'] : ['yarn.lock', '.yarnrc.yml'],
     setup: [COREPACK],
@@ -137,6 +159,7 @@ function findWorkspaceRoot(project: string, directory: string): string | undefin
   const matches = (pattern: string): boolean =>
     matchesGlob(relative(directory, project), pattern.replaceAll(/^!?(\.\/)?|\/$/g, ''));
   if (patterns !== undefined && directory === project) return directory;
+  // The last pattern that matches decides, and one that begins with ! excludes the project.
   if (patterns?.findLast(matches)?.startsWith('!') === false) return directory;
   if (existsSync(join(directory, '.git')) || dirname(directory) === directory) return undefined;
   return findWorkspaceRoot(project, dirname(directory));
@@ -146,5 +169,6 @@ function findWorkspaceRoot(project: string, directory: string): string | undefin
 function findPnpmVersion(read: (file: string) => string): string {
   const installed = /packageManager\W+pnpm@(\d+)/.exec(read('node_modules/.modules.yaml'))?.[1];
   const format = /lockfileVersion\W+(\d+)/.exec(read('pnpm-lock.yaml'))?.[1];
-  return installed ?? (format === '5' ? '7' : format === '6' ? '8' : '10');
+  const majorByLockFormat: Partial<Record<string, string>> = { 5: '7', 6: '8' };
+  return installed ?? majorByLockFormat[format ?? ''] ?? '10';
 }

@@ -42,7 +42,6 @@ export interface ProjectLocation {
   readonly name: string;
 }
 
-/** The nearest directory, from this one upwards, that has an entry of this name. */
 function findUp(name: string, directory: string): string | undefined {
   if (existsSync(join(directory, name))) return directory;
   return dirname(directory) === directory ? undefined : findUp(name, dirname(directory));
@@ -84,15 +83,15 @@ export function locateProject(project: string): ProjectLocation {
 }
 
 /** What the user must do so that a fresh clone can install splitbrain. Nothing, if it can already. */
-export function installationSteps(project: string, manager: PackageManager): Step[] {
+export function listInstallationSteps(project: string, manager: PackageManager): Step[] {
   const manifest = readManifest(project);
   const source = (manifest?.devDependencies?.splitbrain ?? manifest?.dependencies?.splitbrain)?.trim();
-  const packed = `<checkout of splitbrain>/splitbrain-${version()}.tgz`;
+  const archiveToPack = `<checkout of splitbrain>/splitbrain-${version()}.tgz`;
   if (source === undefined) {
     const create = manifest === undefined ? ['npm init --yes', 'npm pkg set type=module'] : [];
     const sentence =
       'Install splitbrain in this folder. To create the archive, run `npm pack` in a checkout of splitbrain:';
-    return [[sentence, ...create, ...vendorCommands(manager, packed, basename(packed))]];
+    return [[sentence, ...create, ...listVendorCommands(manager, archiveToPack, basename(archiveToPack))]];
   }
   const path = /^(?:file:|link:|portal:|git\+file:|(?=[./~]))(.*)/.exec(source)?.[1];
   if (path === undefined) return [];
@@ -102,13 +101,13 @@ export function installationSteps(project: string, manager: PackageManager): Ste
   if (isArchive && isInside && existsSync(resolve(project, path)))
     return isTracked(project, path)
       ? []
-      : [['Add the splitbrain archive to git, so that CI can install it:', forceAdd(path)]];
+      : [['Add the splitbrain archive to git, so that CI can install it:', formatForceAdd(path)]];
   const sentence =
     `package.json installs splitbrain from ${source}, ` +
     'which CI will not have. Copy the archive into the project:';
   if (isArchive && existsSync(resolve(project, path)))
-    return [[sentence, ...vendorCommands(manager, quoted(path), basename(path))]];
-  return [[sentence, ...vendorCommands(manager, packed, basename(packed))]];
+    return [[sentence, ...listVendorCommands(manager, quoted(path), basename(path))]];
+  return [[sentence, ...listVendorCommands(manager, archiveToPack, basename(archiveToPack))]];
 }
 
 /** The step that installs those of the packages that package.json does not list. */
@@ -120,12 +119,12 @@ export function listPackageSteps(project: string, manager: PackageManager, names
     : [['Install the packages that the target needs:', [manager.addByName, ...missing].join(' ')]];
 }
 
-function vendorCommands({ add }: PackageManager, from: string, name: string): string[] {
+function listVendorCommands({ add }: PackageManager, from: string, name: string): string[] {
   const path = `vendor/${name}`;
-  return [`mkdir -p vendor && cp ${from} vendor/`, add(`./${path}`), forceAdd(path)];
+  return [`mkdir -p vendor && cp ${from} vendor/`, add(`./${path}`), formatForceAdd(path)];
 }
 
 /** The command that adds the file even if git ignores it. Many projects ignore `*.tgz` or `vendor/`. */
-function forceAdd(path: string): string {
+function formatForceAdd(path: string): string {
   return `git add --force ${quoted(path)}`;
 }

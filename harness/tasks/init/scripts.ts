@@ -20,12 +20,12 @@ const MIGRATION_TOOLS = [
 const MIGRATION_NAME = /^(?:\w+[:-])?migrat(?:e|ions?)(?:[:-](?:run|up|latest|deploy|prod))?$/;
 const MIGRATION_TEXT =
   /\b(?:migrate[: ](?:deploy|latest|up)|migration:(?:run|up)|db:migrate|kit migrate)(?:\s|$)/;
-/** Such scripts ask questions, write migrations, or remove data. */
+/** Scripts that match this ask questions, write new migrations, or remove data. */
 const NOT_MIGRATION = /\b(?:migrate dev|reset|drop|rollback|undo|revert|migration:(?:generate|create))\b/;
 const WORKER_NAME = /(?:^|[:_-])(?:workers?|consumers?)(?:$|[:_-])/;
 const NOT_FOR_TESTS =
   /(?:^|[:_-])(?:dev|watch|debug|test|build|lint|deploy|docker|staging|remote)(?:$|[:_-])/;
-/** Several instances cannot compile into one folder, and a watcher hides crashes. */
+/** These are unfit for tests: several instances cannot compile into one folder, and a watcher hides crashes. */
 const DEVELOPMENT_SERVER = /\bnest start|\bnodemon\b|\bwatch\b/;
 /** A command that only names a file or a script. Any other may hold a secret or an address. */
 const PLAIN_COMMAND = /^(?:(?:node|tsx) [\w.][\w./-]*|(?:npm|pnpm|yarn)(?: run)? \w[\w:-]*)$/;
@@ -44,36 +44,43 @@ export function findMigration(
     (name) =>
       !NOT_FOR_TESTS.test(name.replace(/deploy$/, '')) && !NOT_MIGRATION.test(`${name} ${scripts[name]}`),
   );
-  const named = names.filter((name) => MIGRATION_NAME.test(name));
-  const applies = (name: string): boolean => MIGRATION_TEXT.test(scripts[name] ?? '');
+  const namedLikeMigration = names.filter((name) => MIGRATION_NAME.test(name));
+  const appliesMigrations = (name: string): boolean => MIGRATION_TEXT.test(scripts[name] ?? '');
   // `start` and `postinstall` may migrate too, among other things.
   const script =
-    named.find(applies) ?? named.at(0) ?? names.filter((name) => /^db\b/.test(name)).find(applies);
+    namedLikeMigration.find(appliesMigrations) ??
+    namedLikeMigration.at(0) ??
+    names.filter((name) => /^db\b/.test(name)).find(appliesMigrations);
   if (script !== undefined) return `${manager.name} run ${quoted(script)}`;
   const tool = MIGRATION_TOOLS.find(({ name }) => packages.includes(name));
   return tool && `${manager.exec} ${tool.command}`;
 }
 
-/** The words of each worker's command, by a name for its role. Undefined words are for the user to fill in. */
+/** Maps the role of each worker to its command and arguments, or to undefined if the user must fill those in. */
 export function findWorkers(
   scripts: Scripts,
   procfile: string,
   manager: PackageManager,
 ): Map<string, string[] | undefined> {
-  const processes = [...procfile.matchAll(/^([\w-]+):[ \t]*(.*\S)/gm)]
+  const fromProcfile = [...procfile.matchAll(/^([\w-]+):[ \t]*(.*\S)/gm)]
     .filter(([, name]) => name !== 'web' && !/^(?:release|postdeploy|console)$/.test(name))
     .map(
       ([, name, command]) => [name, PLAIN_COMMAND.test(command) ? command.split(' ') : undefined] as const,
     );
+  const isHook = (name: string): boolean =>
+    /^(?:pre|post)/.test(name) && name.replace(/^(?:pre|post)/, '') in scripts;
   const fromScripts = Object.keys(scripts)
     .filter((name) => WORKER_NAME.test(name) && !NOT_FOR_TESTS.test(name))
-    .filter((name) => !(name.replace(/^(?:pre|post)/, '') in scripts && /^(?:pre|post)/.test(name)))
+    .filter((name) => !isHook(name))
     .map((name) => [name, [manager.name, 'run', name]] as const);
-  const found = processes.length > 0 ? processes : fromScripts;
+  const found = fromProcfile.length > 0 ? fromProcfile : fromScripts;
   return new Map(found.map(([name, words]) => [toRoleName(name), words && [...words]]));
 }
 
-/** It always has `worker` in it, so it cannot be the name of a service. `worker:prod` takes the place of `worker`. */
+/**
+ * The result ends in `worker`, so it cannot collide with the name of a service. `worker:prod` and `worker` give the
+ * same name, so the later script replaces the earlier.
+ */
 function toRoleName(name: string): string {
   const words = (name.toLowerCase().match(/[a-z][a-z\d]*/g) ?? []).filter(
     (word) => !/^(?:start|run|prod|workers?)$/.test(word),

@@ -1,9 +1,7 @@
 /**
- * Reads a store for the suite page and the server. It keeps a few facts of each run, and reads them again only after
- * the run's files changed. It loads one history for each distinct failure, to find the cause.
- *
- * A store may come from elsewhere. So a directory that cannot be read is a run without a verdict, no link in a run is
- * followed, and no target is loaded.
+ * Reads a store for the suite page and the server. It caches a summary of each run until the run's files change, and
+ * loads one history for each distinct failure, to describe its cause. A store may come from someone else, so no link
+ * out of a run is followed and no target is loaded. An unreadable run is listed with the verdict unknown.
  */
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, posix, sep } from 'node:path';
@@ -23,7 +21,6 @@ import {
 } from '../../../reports/suite/suite.ts';
 import { matches } from '../../../reports/suite/runs.ts';
 import { retellFindings, tellFailure } from '../../../reports/suite/telling.ts';
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { readRepro } from '../../repro/run/repro.ts';
 import { withRepro } from '../../repro/run/run-repro.ts';
@@ -58,7 +55,7 @@ export class Catalogue {
   readonly #served: boolean;
   readonly #baseline: Catalogue | undefined;
   readonly #cache = new Map<string, { readonly version: string; readonly run: ListedRun }>();
-  readonly #tellings = new WeakMap<ListedRun, Map<string, Promise<Partial<Telling>[]>>>();
+  readonly #descriptions = new WeakMap<ListedRun, Map<string, Promise<Partial<Telling>[]>>>();
   readonly #suites: StoredSuites;
 
   /** Throws a UsageError if the store or the baseline is no directory. */
@@ -76,28 +73,31 @@ export class Catalogue {
 
   /** The whole store: its suites as their gates have judged them, and the runs that belong to none. */
   async suite(progress?: Progress): Promise<Suite> {
-    const { runs, suites } = this.#read(progress);
-    const findAge = createAgeRule(runs, this.#baseline && this.#baseline.#read(progress).runs);
+    const { runs, suites } = this.#readStore(progress);
+    const findAge = createAgeRule(runs, this.#baseline && this.#baseline.#readStore(progress).runs);
     const failures = [];
     for (const suite of suites) failures.push(...(await this.#listFailures(suite, findAge, progress)));
-    const others = runs.filter(({ suite }) => suite === undefined);
-    const later = others.filter((run) => isLater(run, suites));
-    const distinct = distinctFailures(others, findAge);
-    for (const [place, failure] of distinct.entries()) {
-      progress?.(`explaining failure ${place + 1} of ${distinct.length}`);
+    const looseRuns = runs.filter(({ suite }) => suite === undefined);
+    const runsAfterSuites = looseRuns.filter((run) => isLater(run, suites));
+    const distinct = distinctFailures(looseRuns, findAge);
+    for (const [index, failure] of distinct.entries()) {
+      progress?.(`explaining failure ${index + 1} of ${distinct.length}`);
       const { example, name } = failure;
-      const [telling] = await this.#tell(example, [name]);
-      const isEarlier = !later.some((run) => matches(run, { target: example.target, failure: name }));
-      failures.push({ ...failure, sentence: example.sentence, ...telling, isEarlier });
+      const [description] = await this.#describeFailures(example, [name]);
+      const isEarlier = !runsAfterSuites.some((run) =>
+        matches(run, { target: example.target, failure: name }),
+      );
+      failures.push({ ...failure, sentence: example.sentence, ...description, isEarlier });
     }
     const current = suites.filter(({ isEarlier }) => !isEarlier);
-    const gate = current.length === 1 && later.length === 0 ? current[0].gate : undefined;
+    // The page shows a gate's verdict only if one suite accounts for the store's present state.
+    const gate = current.length === 1 && runsAfterSuites.length === 0 ? current[0].gate : undefined;
     return { runs, failures, families: listFamilies(runs), gate, suites, searches: listSearches(this.store) };
   }
 
-  /** One suite of the store, as its own command has shown it. */
+  /** One suite of the store, without the other suites and runs. */
   async findSuite(id: string): Promise<Suite | undefined> {
-    const suite = this.#read().suites.find((one) => one.id === id);
+    const suite = this.#readStore().suites.find((candidate) => candidate.id === id);
     if (suite === undefined) return undefined;
     const { runs, gate } = suite;
     const failures = await this.#listFailures({ ...suite, isEarlier: false });
@@ -105,46 +105,46 @@ export class Catalogue {
   }
 
   /**
-   * Gives the gate's findings the words of their stored runs. That changes no verdict.
+   * Adds descriptions from the stored runs to the gate's findings. The verdict stays the same.
    *
    * @param findRun finds a directory that a journal names
    */
-  async tellGate(
+  async describeGateFindings(
     gate: Gate,
     progress?: Progress,
-    findRun: FindRun = (path) => this.#run(path),
+    findRun: FindRun = (path) => this.#readRun(path),
   ): Promise<Gate> {
-    const told = new Map<GateFinding, Partial<Telling>>();
-    for (const [directory, own] of Map.groupBy(gate.findings, (finding) => finding.directory)) {
+    const described = new Map<GateFinding, Partial<Telling>>();
+    for (const [directory, findings] of Map.groupBy(gate.findings, (finding) => finding.directory)) {
       const run = directory === undefined ? undefined : findRun(directory);
       if (run === undefined) continue;
-      progress?.(`explaining failure ${told.size + 1} of ${gate.findings.length}`);
-      const tellings = await this.#tell(
+      progress?.(`explaining failure ${described.size + 1} of ${gate.findings.length}`);
+      const descriptions = await this.#describeFailures(
         run,
-        own.map(({ failure }) => failure),
+        findings.map(({ failure }) => failure),
       );
-      for (const [place, finding] of own.entries()) told.set(finding, tellings[place]);
+      for (const [index, finding] of findings.entries()) described.set(finding, descriptions[index]);
     }
-    return { ...gate, findings: retellFindings(gate.findings, told) };
+    return { ...gate, findings: retellFindings(gate.findings, described) };
   }
 
   /**
    * Lists only the runs that the gate judged. The store may also have older ones.
    *
-   * @param judgement with the gate from `tellGate`
+   * @param judgement with the gate from `describeGateFindings`
    */
   readGateSuite(judgement: Judgement, progress?: Progress): Suite {
     const { gate } = judgement;
     const { runs, examples } = listJournalRuns(judgement, (path) => {
       progress?.(`reading ${path}`);
-      return this.#run(path);
+      return this.#readRun(path);
     });
     return { runs, failures: gateFailures(gate, examples), families: listFamilies(runs), gate };
   }
 
   /** Looks the path up in the store's listing, so it is safe to pass a path from a request. */
   find(path: string): ListedRun | undefined {
-    return listStore(this.store).includes(path) ? this.#run(path) : undefined;
+    return listStore(this.store).includes(path) ? this.#readRun(path) : undefined;
   }
 
   /** The whole run. Throws a UsageError if it is damaged, or if a part of it lies outside its directory. */
@@ -154,65 +154,64 @@ export class Catalogue {
     return withRepro(await loadRun(directory));
   }
 
-  #read(progress?: Progress): { runs: ListedRun[]; suites: ReadSuite[] } {
+  #readStore(progress?: Progress): { runs: ListedRun[]; suites: ReadSuite[] } {
     const paths = new Set(listStore(this.store));
     for (const path of this.#cache.keys()) if (!paths.has(path)) this.#cache.delete(path);
-    const stored = [...paths].map((path, place) => {
-      progress?.(`reading run ${place + 1} of ${paths.size}`);
-      return this.#run(path);
+    const stored = [...paths].map((path, index) => {
+      progress?.(`reading run ${index + 1} of ${paths.size}`);
+      return this.#readRun(path);
     });
-    const { suites: found, others } = this.#suites.read(stored);
+    const { suites: found, others: looseRuns } = this.#suites.read(stored);
     const suites = found.map((suite) => {
       const findRun: FindRun = (directory) => {
         const path = posix.join(suite.home, directory);
-        return paths.has(path) ? this.#run(path) : undefined;
+        return paths.has(path) ? this.#readRun(path) : undefined;
       };
       return { ...suite, ...listJournalRuns(suite, findRun), findRun };
     });
-    return { runs: [...others, ...suites.flatMap(({ runs }) => runs)].sort(newestFirst), suites };
+    return { runs: [...looseRuns, ...suites.flatMap(({ runs }) => runs)].sort(newestFirst), suites };
   }
 
-  /** The failures of a suite that has run again keep the words of its journals, which saves loading their histories. */
+  /** A superseded suite keeps the descriptions in its journals, which saves loading the histories of its runs. */
   async #listFailures(suite: ReadSuite, findAge?: AgeRule, progress?: Progress): Promise<Suite['failures']> {
     const { gate, isEarlier, findRun, examples } = suite;
-    const told = isEarlier ? gate : await this.tellGate(gate, progress, findRun);
-    return gateFailures(told, examples, findAge).map((failure) => ({ ...failure, isEarlier }));
+    const described = isEarlier ? gate : await this.describeGateFindings(gate, progress, findRun);
+    return gateFailures(described, examples, findAge).map((failure) => ({ ...failure, isEarlier }));
   }
 
-  #run(path: string): ListedRun {
+  #readRun(path: string): ListedRun {
     const directory = join(this.store, path);
-    const blank = { path, target: basename(dirname(directory)), started: timeInName(path), families: [] };
+    const defaults = { path, target: basename(dirname(directory)), started: timeInName(path), families: [] };
     try {
-      const version = readVersion(directory);
-      const known = this.#cache.get(path);
+      const version = readChangeStamp(directory);
+      const cached = this.#cache.get(path);
       // Always read a running run again: if its harness is killed, no file changes to show that.
-      if (known?.version === version && known.run.state !== 'running') return known.run;
-      const run = { ...blank, ...readFacts(directory, this.#served) };
+      if (cached?.version === version && cached.run.state !== 'running') return cached.run;
+      const run = { ...defaults, ...readFacts(directory, this.#served) };
       this.#cache.set(path, { version, run });
       return run;
     } catch (error) {
       const why = messageOf(error).replaceAll(directory + sep, '');
-      return { ...blank, state: 'unknown', sentence: `The run cannot be read: ${why}` };
+      return { ...defaults, state: 'unknown', sentence: `The run cannot be read: ${why}` };
     }
   }
 
-  /** Tells each of these failures of one run. */
-  #tell(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
-    const told = getOrInsert(this.#tellings, run, () => new Map());
-    return getOrInsert(told, JSON.stringify(failures), () => this.#loadAndTell(run, failures));
+  #describeFailures(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
+    const cache = this.#descriptions.getOrInsert(run, new Map());
+    return cache.getOrInsertComputed(JSON.stringify(failures), () => this.#loadAndDescribe(run, failures));
   }
 
-  async #loadAndTell(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
-    const sayOfAll = (why: string): Partial<Telling>[] => failures.map(() => ({ cause: [why] }));
+  async #loadAndDescribe(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
+    const explainAll = (why: string): Partial<Telling>[] => failures.map(() => ({ cause: [why] }));
     if (run.report === RUN_FILES.repro)
-      return sayOfAll(
+      return explainAll(
         'Only the repro.json of this run is stored. Run "splitbrain replay" on it to get a report.',
       );
     try {
       const record = withoutSecrets(await this.load(run));
       return failures.map((failure) => tellFailure(record, failure));
     } catch (error) {
-      return sayOfAll(`The cause of the failure cannot be read: ${messageOf(error)}`);
+      return explainAll(`The cause of the failure cannot be read: ${messageOf(error)}`);
     }
   }
 }
@@ -229,7 +228,7 @@ function newestFirst(left: ListedRun, right: ListedRun): number {
 }
 
 /** A version stamp that changes when a file of the run is added or removed, or when its facts are written. */
-function readVersion(directory: string): string {
+function readChangeStamp(directory: string): string {
   return ['.', RUN_FILES.plan, RUN_FILES.results, RUN_FILES.repro]
     .map((name) => lstatSync(join(directory, name), { throwIfNoEntry: false }))
     .map((stats) => stats && `${stats.ctimeMs} ${stats.size}`)

@@ -1,7 +1,6 @@
 /**
- * The runs of a suite, as its pages list them: one for each run that the gate has judged. Verdict, seed and faults come
- * from the journal. A directory only adds its report, because most runs have none, and some have several: a search
- * stores a rerun for each finding.
+ * Lists the runs of a suite for its pages, one row for each run in the journals. A run's directory only adds its
+ * report: most runs have no directory, and a search stores several reruns for one run.
  */
 import { join } from 'node:path';
 import { html } from '../../../reports/html/report.ts';
@@ -14,7 +13,6 @@ import {
   targetLabel,
   toState,
 } from '../../../reports/suite/suite.ts';
-import { getOrInsert } from '../../base/collections.ts';
 import { withVariables } from '../../base/environment.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { commandFor } from '../../findings/gate/findings.ts';
@@ -38,40 +36,41 @@ export interface JournalRuns {
 
 export function listJournalRuns({ gate, joined, runsOfFindings }: Judgement, findRun: FindRun): JournalRuns {
   const findings = new Map<RunLine, GateFinding[]>();
-  for (const [place, lines] of runsOfFindings.entries())
-    for (const line of lines) getOrInsert(findings, line, () => []).push(gate.findings[place]);
-  // A search stores a failure after it has written the run's line.
-  const kept = new Map<string, string>();
+  for (const [index, lines] of runsOfFindings.entries())
+    for (const line of lines) findings.getOrInsert(line, []).push(gate.findings[index]);
+  // A search stores a failure after it has written the line of its run, so the directory is in a later line.
+  const keptDirectories = new Map<string, string>();
   for (const { header, lines } of joined.own)
     for (const line of lines)
-      if (line.line === 'kept') kept.set(`${header.id} ${line.entry} ${line.seed}`, line.directory);
+      if (line.line === 'kept')
+        keptDirectories.set(`${header.id} ${line.entry} ${line.seed}`, line.directory);
   const find = (directory: string | undefined): ListedRun | undefined =>
     directory === undefined ? undefined : findRun(directory);
   const rows = new Map<RunLine, ListedRun>();
   for (const { header, run } of joined.runs) {
-    const own = findings.get(run) ?? [];
-    const directory = run.directory ?? kept.get(`${header.id} ${run.entry} ${run.seed}`);
+    const runFindings = findings.get(run) ?? [];
+    const directory = run.directory ?? keptDirectories.get(`${header.id} ${run.entry} ${run.seed}`);
     const stored = find(directory);
     const example = find(
-      own.find(({ seed, report }) => seed === run.seed && report !== undefined)?.directory,
+      runFindings.find(({ seed, report }) => seed === run.seed && report !== undefined)?.directory,
     );
-    const shown = [stored, example].find(hasPlan) ?? stored;
+    const linked = [stored, example].find(hasPlan) ?? stored;
     const repro = stored?.report === RUN_FILES.repro ? directory : undefined;
     const needsCommand = run.valid !== true && stored?.report !== html.file;
     rows.set(run, {
-      ...describeRun({ header, run }, own, stored),
-      ...(shown && locate(shown)),
+      ...describeRun({ header, run }, runFindings, stored),
+      ...(linked && pickLocation(linked)),
       suite: joined.own[0].header.id,
       command: needsCommand ? formatRepeat({ header, run }, joined.own[0].store, repro) : undefined,
     });
   }
   return {
     runs: [...rows.values()],
-    examples: gate.findings.map(({ seed, directory }, place) => {
-      const runs = runsOfFindings[place].flatMap((line) => rows.get(line) ?? []);
+    examples: gate.findings.map(({ seed, directory }, index) => {
+      const runs = runsOfFindings[index].flatMap((line) => rows.get(line) ?? []);
       const row = runs.find((run) => run.seed === seed) ?? runs[0];
       const stored = find(directory);
-      return { first: runs[0], example: hasPlan(stored) ? { ...row, ...locate(stored) } : row };
+      return { first: runs[0], example: hasPlan(stored) ? { ...row, ...pickLocation(stored) } : row };
     }),
   };
 }
@@ -81,7 +80,7 @@ function hasPlan(run: ListedRun | undefined): run is ListedRun & { readonly runt
   return run?.runtime !== undefined;
 }
 
-function locate({ path, report, repro, shrunk }: ListedRun): Partial<ListedRun> {
+function pickLocation({ path, report, repro, shrunk }: ListedRun): Partial<ListedRun> {
   return { path, report, repro, shrunk };
 }
 
@@ -95,10 +94,13 @@ function describeRun(
   const { name, targetName, variant, mistake, runtime } = entry;
   const { families, planned = families, trouble, seed } = run;
   const state = toState(run.valid);
-  const checked = hasPlan(stored) && stored.state === state ? stored : undefined;
-  // A journal has the planned faults only of simulated runs without a verdict.
-  const isQuiet = planned.length === 0 && trouble === undefined && checked?.families.length !== 0;
-  const sentence = checked?.sentence ?? run.sentence ?? `A run of ${name} passed.`;
+  const storedWithSameVerdict = hasPlan(stored) && stored.state === state ? stored : undefined;
+  // A journal lists planned faults only for simulated runs without a verdict. For other runs, the confirmed faults
+  // stand in for them.
+  const hadNoFaults =
+    planned.length === 0 && trouble === undefined && storedWithSameVerdict?.families.length !== 0;
+  const sentence = storedWithSameVerdict?.sentence ?? run.sentence ?? `A run of ${name} passed.`;
+  // The run's sentence describes its first failure, which may not be among the findings of this row.
   const isFirstListed =
     findings.length === 0 || findings.some(({ failure }) => failure === run.failures?.[0]);
   return {
@@ -108,9 +110,9 @@ function describeRun(
     mistake,
     state,
     sentence: isFirstListed ? sentence : describeFailure({ ...run, sentence }, findings[0].failure),
-    isSentenceShrunk: checked?.isSentenceShrunk,
+    isSentenceShrunk: storedWithSameVerdict?.isSentenceShrunk,
     started: stored?.started ?? header.started,
-    families: isQuiet ? [NO_FAULTS] : families,
+    families: hadNoFaults ? [NO_FAULTS] : families,
     seed,
     ...findRunTraits(entry).mark,
     runtime,
@@ -119,7 +121,7 @@ function describeRun(
   };
 }
 
-/** A repro is better than the entry's command, which does not know the faults that a suite has avoided. */
+/** Prefers a repro, because the entry's command would also inject faults that the suite avoided in this run. */
 function formatRepeat(
   { header, run }: JournalRun,
   store: string,

@@ -26,7 +26,7 @@ function findPages(directory: string, depth: number): string[] {
   });
 }
 
-/** A search stores its verdict and the number of its findings nowhere else. */
+/** The page's title is the only place where a search stores its verdict and its number of findings. */
 function readTitle(file: string): string {
   const title = /<title>([^<]*)</.exec(attempt(() => readFileSync(file, 'utf8')) ?? '')?.[1] ?? '';
   return title.replaceAll(/&(amp|lt|gt|quot|#39);/g, (_entity, name: string) => ENTITIES[name]);

@@ -18,7 +18,7 @@ export const GATE_FILE = 'gate.json';
 const UNFINISHED =
   'The suite is still running, or it was stopped. Its finished runs count toward the verdict.';
 /** The name of a run's directory has whole seconds. */
-const STAMP_MS = 1000;
+const DIRECTORY_TIME_PRECISION_MS = 1000;
 
 const texts = z.array(z.string());
 const verdictShape = z.object({
@@ -38,7 +38,7 @@ export interface StoredSuite extends ListedSuite, Judgement {
   readonly home: string;
 }
 
-interface Evidence {
+interface SuiteFiles {
   readonly store: string;
   /** The oldest first. Empty if `merge` has found no shard. */
   readonly journals: readonly Journal[];
@@ -60,12 +60,13 @@ export class StoredSuites {
   /** The suites, the newest first, and those of the store's directories that no suite has made. */
   read(stored: readonly ListedRun[]): { suites: readonly StoredSuite[]; others: ListedRun[] } {
     const journals = this.#readJournals();
-    const isFromSuite = journals.map((journal) => createOwnerTest(journal, this.#locate(journal)));
+    const isFromSuite = journals.map((journal) => createOwnerTest(journal, this.#relativePath(journal)));
     const { suite = [], others = [] } = Object.groupBy(stored, (run) =>
       isFromSuite.some((test) => test(run)) ? 'suite' : 'others',
     );
     const paths = new Set(suite.map(({ path }) => path));
-    const verdicts = [...new Set(journals.map(({ store }) => join(store, GATE_FILE)))].map(readVersion);
+    const verdicts = [...new Set(journals.map(({ store }) => join(store, GATE_FILE)))].map(readChangeStamp);
+    // The suites are judged again only if a journal, a gate.json or the set of their directories has changed.
     const version = JSON.stringify([
       [...this.#files.values()].map((file) => file.version),
       verdicts,
@@ -73,7 +74,7 @@ export class StoredSuites {
     ]);
     if (this.#judged?.version !== version) {
       const present = journals.map((journal) =>
-        withoutDeleted(journal, (directory) => paths.has(posix.join(this.#locate(journal), directory))),
+        withoutDeleted(journal, (directory) => paths.has(posix.join(this.#relativePath(journal), directory))),
       );
       this.#judged = { version, suites: this.#judge(groupJournals(present)) };
     }
@@ -83,38 +84,38 @@ export class StoredSuites {
   /** A journal whose header is damaged is left out. If `merge` has met it, `gate.json` says so. */
   #readJournals(): Journal[] {
     const files = findJournals(this.#store).map((file) => {
-      const version = readVersion(file);
-      const known = this.#files.get(file);
+      const version = readChangeStamp(file);
+      const cached = this.#files.get(file);
       return [
         file,
-        known?.version === version ? known : { version, journal: attempt(() => readJournal(file)) },
+        cached?.version === version ? cached : { version, journal: attempt(() => readJournal(file)) },
       ] as const;
     });
     this.#files = new Map(files);
     return files.flatMap(([, { journal }]) => journal ?? []);
   }
 
-  #locate({ store }: Pick<Journal, 'store'>): string {
+  #relativePath({ store }: Pick<Journal, 'store'>): string {
     return relative(this.#store, store).split(sep).join('/');
   }
 
-  #judge(found: readonly Evidence[]): StoredSuite[] {
+  #judge(found: readonly SuiteFiles[]): StoredSuite[] {
     const newestFirst = found.toSorted((left, right) => right.started.localeCompare(left.started));
-    return newestFirst.map((evidence, place) => {
-      const home = this.#locate(evidence);
+    return newestFirst.map((suiteFiles, index) => {
+      const home = this.#relativePath(suiteFiles);
       return {
-        ...judgeEvidence(evidence),
-        id: evidence.journals.at(0)?.header.id ?? posix.join(home, GATE_FILE),
-        name: `${nameSuite(evidence)}${home === '' ? '' : ` in ${home}`}`,
-        started: evidence.started,
+        ...judgeSuiteFiles(suiteFiles),
+        id: suiteFiles.journals.at(0)?.header.id ?? posix.join(home, GATE_FILE),
+        name: `${nameSuite(suiteFiles)}${home === '' ? '' : ` in ${home}`}`,
+        started: suiteFiles.started,
         home,
-        isEarlier: newestFirst.slice(0, place).some((later) => replaces(later, evidence)),
+        isEarlier: newestFirst.slice(0, index).some((later) => supersedes(later, suiteFiles)),
       };
     });
   }
 }
 
-function readVersion(file: string): string {
+function readChangeStamp(file: string): string {
   const stats = lstatSync(file, { throwIfNoEntry: false });
   return `${file} ${stats?.ctimeMs} ${stats?.size}`;
 }
@@ -134,10 +135,11 @@ function createOwnerTest({ header, lines, end }: Journal, home: string): (run: L
   return ({ path, seed = '' }) => {
     // A rerun may have a seed such as `7-1`.
     const isRerun = seeds.has(seed) || seeds.has(seed.replace(/(?:-\d+)+$/, ''));
-    if (!isRerun || named.has(path)) return named.has(path);
+    if (named.has(path)) return true;
+    if (!isRerun) return false;
     const sinceMs = Date.parse(timeInName(path)) - startMs;
-    const isMeanwhile = sinceMs > -STAMP_MS && sinceMs <= (end?.elapsedMs ?? Infinity);
-    return isMeanwhile && posix.join(path, '../..') === posix.normalize(home);
+    const isDuringSuite = sinceMs > -DIRECTORY_TIME_PRECISION_MS && sinceMs <= (end?.elapsedMs ?? Infinity);
+    return isDuringSuite && posix.join(path, '../..') === posix.normalize(home);
   };
 }
 
@@ -151,45 +153,59 @@ function withoutDeleted(journal: Journal, isPresent: (directory: string) => bool
 }
 
 /** Each journal counts once. A merged store may lie beside those of its shards, with copies of their journals. */
-function groupJournals(journals: readonly Journal[]): Evidence[] {
-  const all = journals.toSorted((left, right) => left.header.started.localeCompare(right.header.started));
-  const judged = [...Map.groupBy(all, ({ store }) => store)].flatMap(([store, own]): Evidence | [] => {
-    const file = join(store, GATE_FILE);
-    const stats = lstatSync(file, { throwIfNoEntry: false });
-    const text = stats?.isFile() ? attempt(() => readFileSync(file, 'utf8')) : undefined;
-    const verdict = verdictShape.safeParse(tryParseJson(text ?? '')).data;
-    if (stats === undefined || verdict === undefined) return [];
-    const matched = matchJournals(verdict, own);
-    const started = matched.journals.at(-1)?.header.started ?? stats.mtime.toISOString();
-    return { store, verdict, started, ...matched };
-  });
+function groupJournals(journals: readonly Journal[]): SuiteFiles[] {
+  const oldestFirst = journals.toSorted((left, right) =>
+    left.header.started.localeCompare(right.header.started),
+  );
+  const judged = [...Map.groupBy(oldestFirst, ({ store }) => store)].flatMap(
+    ([store, inStore]): SuiteFiles | [] => {
+      const file = join(store, GATE_FILE);
+      const stats = lstatSync(file, { throwIfNoEntry: false });
+      const text = stats?.isFile() ? attempt(() => readFileSync(file, 'utf8')) : undefined;
+      const verdict = verdictShape.safeParse(tryParseJson(text ?? '')).data;
+      if (stats === undefined || verdict === undefined) return [];
+      const matched = matchJournals(verdict, inStore);
+      const started = matched.journals.at(-1)?.header.started ?? stats.mtime.toISOString();
+      return { store, verdict, started, ...matched };
+    },
+  );
+  // Merged suites have no shard and come first, so that their journals do not also count as suites of their own.
   const merged = judged.toSorted((left, right) => (left.shard ?? 0) - (right.shard ?? 0));
-  const alone = all.map((journal) => {
+  const singleJournals = oldestFirst.map((journal) => {
     const { store, header } = journal;
     return { store, journals: [journal], shard: header.shard.index, started: header.started };
   });
-  const seen = new Set<string>();
-  return [...merged, ...alone].filter(({ journals: own }) => {
-    if (own.length > 0 && own.every(({ header }) => seen.has(header.id))) return false;
-    for (const { header } of own) seen.add(header.id);
-    return true;
-  });
+  const seenIds = new Set<string>();
+  const suites: SuiteFiles[] = [];
+  for (const suite of [...merged, ...singleJournals]) {
+    const ids = suite.journals.map(({ header }) => header.id);
+    const isCopy = ids.length > 0 && ids.every((id) => seenIds.has(id));
+    if (!isCopy) suites.push(suite);
+    for (const id of ids) seenIds.add(id);
+  }
+  return suites;
 }
 
-function matchJournals(verdict: Verdict, all: readonly Journal[]): Pick<Evidence, 'journals' | 'shard'> {
+function matchJournals(
+  verdict: Verdict,
+  oldestFirst: readonly Journal[],
+): Pick<SuiteFiles, 'journals' | 'shard'> {
   const { journals: ids, shard, seeds, problems } = verdict;
-  if (ids !== undefined) return { shard, journals: all.filter(({ header }) => ids.includes(header.id)) };
+  if (ids !== undefined)
+    return { shard, journals: oldestFirst.filter(({ header }) => ids.includes(header.id)) };
   // The gate.json of 0.5.0 and before names neither its journals nor its shard.
-  const seeded = all.filter(({ header }) => seeds.includes(header.seed));
-  const alike = seeded.filter(
+  const seeded = oldestFirst.filter(({ header }) => seeds.includes(header.seed));
+  const ofLastPlan = seeded.filter(
     ({ header }) => identityOf(header) === identityOf(seeded[seeded.length - 1].header),
   );
-  const shards = new Set(alike.map(({ header }) => header.shard.index));
+  const shards = new Set(ofLastPlan.map(({ header }) => header.shard.index));
   const isOneShard = shards.size === 1 && problems.length === 0;
-  return isOneShard ? { shard: [...shards][0], journals: alike.slice(-1) } : { shard, journals: alike };
+  return isOneShard
+    ? { shard: [...shards][0], journals: ofLastPlan.slice(-1) }
+    : { shard, journals: ofLastPlan };
 }
 
-function judgeEvidence({ store, journals, shard, verdict }: Evidence): Judgement {
+function judgeSuiteFiles({ store, journals, shard, verdict }: SuiteFiles): Judgement {
   const joined = joinAttempts(journals, { shard });
   const problems = verdict?.problems ?? (joined.whole.length === 0 ? [UNFINISHED] : joined.problems);
   const judgement = judgeJournals({ ...joined, problems }, store, { shard });
@@ -197,15 +213,17 @@ function judgeEvidence({ store, journals, shard, verdict }: Evidence): Judgement
   return { ...judgement, gate: { ...judgement.gate, valid, headline, notes } };
 }
 
-function nameSuite({ journals }: Evidence): string {
+function nameSuite({ journals }: SuiteFiles): string {
   const { config, profile, entries } = journals.at(0)?.header ?? {};
   // `verify` and `explore` have no configuration file.
   if (config === undefined) return entries?.map(({ name }) => name).join('; ') ?? 'Suite without results';
   return `Suite ${config}${profile === undefined ? '' : `, profile ${profile}`}`;
 }
 
-function replaces(later: Evidence, earlier: Evidence): boolean {
-  const isPart = later.shard !== undefined && later.journals.some(({ header }) => header.shard.count > 1);
-  const isSame = nameSuite(later) === nameSuite(earlier) || earlier.journals.length === 0;
-  return later.store === earlier.store && isSame && !(isPart && later.shard !== earlier.shard);
+function supersedes(later: SuiteFiles, earlier: SuiteFiles): boolean {
+  const isOneOfShards =
+    later.shard !== undefined && later.journals.some(({ header }) => header.shard.count > 1);
+  const isOtherShard = isOneOfShards && later.shard !== earlier.shard;
+  const isSameSuite = nameSuite(later) === nameSuite(earlier) || earlier.journals.length === 0;
+  return later.store === earlier.store && isSameSuite && !isOtherShard;
 }

@@ -20,12 +20,12 @@ interface Written {
 
 /** Returns the paths of both files. Throws a UsageError rather than overwrite a file of the user. */
 export async function writeSuite(store: string, baseline?: string): Promise<Written> {
-  requireSigned(store, PAGE_FILES);
+  assertNotUserFiles(store, PAGE_FILES);
   return writePage(store, await new Catalogue(store, { baseline }).suite(createProgressPrinter()));
 }
 
 /** Throws a UsageError if one of these files exists, and is the user's own. */
-export function requireSigned(store: string, names: readonly string[]): void {
+export function assertNotUserFiles(store: string, names: readonly string[]): void {
   for (const path of names.map((name) => resolve(store, name))) {
     if (existsSync(path) && !readFileSync(path, 'utf8').includes(SIGNATURE)) {
       throw new UsageError(

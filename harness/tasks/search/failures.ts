@@ -22,10 +22,10 @@ export interface SearchContext extends PreparedExploration {
   readonly watch: Watch;
 }
 
-/** How many kinds of failures `found` has. Without `--keep-going`, the others are only counted. */
+/** The most kinds of failures that are stored and shrunk. Without `--keep-going`, further kinds are only counted. */
 const STORED_MAX = 3;
 
-/** With a triage, `found` has the example of the first finding of each kind of failure. */
+/** With `--keep-going` there is a triage, and `found` then has the example of the first finding of each kind. */
 export async function followUpSearch(
   { found, elapsedMs }: Exploration,
   triage: Triage | undefined,
@@ -52,7 +52,7 @@ export async function followUpSearch(
 }
 
 function withoutSeeds({ seeds: _seeds, symptoms, ...finding }: SearchFinding): SearchFinding {
-  return { ...finding, symptoms: symptoms.map(({ seeds: _own, ...symptom }) => symptom) };
+  return { ...finding, symptoms: symptoms.map(({ seeds: _symptomSeeds, ...symptom }) => symptom) };
 }
 
 /** The findings stand even if their page cannot be written. */
@@ -77,18 +77,19 @@ async function followUpFailures(
   const { flags, realRuns, shrinking, runtime } = context;
   const chosen = found.slice(0, found.at(0)?.isCaught ? 1 : STORED_MAX);
   const summaries = [];
-  const isPatient = runtime.simulates === true && flags.shrinkBudget === undefined;
+  const extendsUnderLoad = runtime.simulates === true && flags.shrinkBudget === undefined;
   let leftMs = allMs;
-  for (const [index, one] of chosen.entries()) {
-    const { seed } = one.scenario;
+  for (const [index, group] of chosen.entries()) {
+    const { seed } = group.scenario;
     const directory = realRuns?.directories.get(seed);
-    const stored = await storeFailure({ ...one, directory }, seedDestination(context, seed), context);
+    const stored = await storeFailure({ ...group, directory }, seedDestination(context, seed), context);
     // Later failures get the time that earlier ones did not need.
     const budgetMs = flags.shrink ? Math.min(shrinking.eachMs, leftMs / (chosen.length - index)) : undefined;
-    const failure = await followUp(stored, { ...context, budgetMs, isPatient });
-    // What a busy machine has added to a budget is not taken from the later failures.
-    leftMs -= Math.min(failure.shrunk?.tookMs ?? 0, isPatient ? (budgetMs ?? 0) : Infinity);
-    summaries.push({ ...summarizeFailure(failure, runtime), after: one.after, names: one.names });
+    const failure = await followUp(stored, { ...context, budgetMs, extendsUnderLoad });
+    // If a busy machine has extended the budget, the later failures are charged only for the original budget.
+    const tookMs = failure.shrunk?.tookMs ?? 0;
+    leftMs -= extendsUnderLoad ? Math.min(tookMs, budgetMs ?? 0) : tookMs;
+    summaries.push({ ...summarizeFailure(failure, runtime), after: group.after, names: group.names });
   }
   return summaries;
 }
@@ -104,7 +105,7 @@ export async function storeUnknownRun(
   const { realRuns, watch, createScenario } = context;
   const seed = unjudged.reasons.at(0)?.seeds.at(0);
   if (seed !== undefined && realRuns) return { kept: findReport(realRuns.directories.get(seed) ?? '') };
-  // A run that was cut short would take too long once more.
+  // A run that was stopped for taking too long would take too long again.
   if (seed === undefined || runs > 1 || hasCutRuns === true || watch.signal.aborted) return {};
   try {
     const { directory, record } = await storeSimulated(

@@ -51,7 +51,7 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
       const { seed } = scenario;
       const facts = simulatedFacts(entry, scenario, outcome);
       const { failure } = outcome;
-      // The command of the seed would inject the faults that a search which keeps going has avoided.
+      // `--keep-going` may have removed faults from this run. The seed alone would not repeat it then.
       const needsRepro = failure && !isDeepStrictEqual(scenario.faults, prepared.createScenario(seed).faults);
       journal.add({
         line: 'run',
@@ -63,12 +63,14 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
         ...(needsRepro && { directory: storeRepro(journal.store, entry, { scenario, failure }) }),
       });
     },
-    close({ found, findings, interrupted, runs: made, valid }) {
+    close({ found, findings, interrupted, runs: finishedRuns, valid }) {
       const lines = findings
         ? listFindingLines(0, findings, journal.store)
         : found.map((kept) => keptLine(0, kept, journal.store));
       for (const line of lines) journal.add(line);
-      if (!interrupted) journal.close([valid === false ? 0 : (runs ?? made) - made]);
+      // A search stops at a failure on purpose, so its remaining seeds do not count as left out.
+      const runsLeft = valid === false || runs === undefined ? 0 : runs - finishedRuns;
+      if (!interrupted) journal.close([runsLeft]);
     },
   };
 }

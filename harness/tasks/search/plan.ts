@@ -28,9 +28,9 @@ export interface ExploreOptions extends RunOptions {
   readonly knownFailure?: readonly string[];
   readonly jobs?: string;
   readonly shard?: string;
-  /** The lcov file; `true`: the usual one in the store. */
+  /** The path of the lcov file, or true for the default path in the store. */
   readonly coverage?: string | true;
-  /** Names; `true`: all. */
+  /** The names of `sometimes` assertions, or true for all of them. */
   readonly requireSometimes?: readonly string[] | true;
   readonly shrink: boolean;
   readonly shrinkBudget?: string;
@@ -52,7 +52,7 @@ export interface PreparedExploration extends PlannedSearch {
   readonly coverage?: { readonly program: ScannedProgram; readonly file: string };
 }
 
-export const BUDGET = '60s';
+export const DEFAULT_BUDGET = '60s';
 /** Default time for shrinking one failure, and the least time for all of them, however short the search is. */
 const SHRINK_MS = { each: 60_000, least: 10_000 } as const;
 /** Defaults on real clusters. Shrinking gets what the search has left of the budget, or the least time. */
@@ -70,14 +70,14 @@ export async function prepareExploration(
   if (isReal) refuseSimulatorFlags(subject, flags);
   if (flags.coverage !== undefined) assertSeesNodes('--coverage:', subject.runtime);
   const shard = parseShard(flags.shard);
-  const search = goPastFailures(planSearch(subject, flags), flags);
+  const search = applyKeepGoingAndKnownFailures(planSearch(subject, flags), flags);
   const seeds = parseSeeds(flags.seeds, search.strategy.cycleLength);
   const { first: firstSeed, count: runs } = splitSeeds(seeds, shard);
   const drawRun = (run: number): Scenario => search.strategy.draw(String(seeds.first + run));
   // Emulated nodes can take more than a minute to start.
   const isSlow = isReal || subject.runtime.isOpaque === true;
-  const budgetMs = duration('--budget', flags.budget ?? (isSlow ? REAL_SEARCH.budget : BUDGET));
-  // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
+  const budgetMs = duration('--budget', flags.budget ?? (isSlow ? REAL_SEARCH.budget : DEFAULT_BUDGET));
+  // Checked now, so that a long search does not find out at its end that it cannot store a failure.
   prepareOutDirectory(flags.out);
   return {
     ...search,
@@ -107,19 +107,19 @@ export function seedDestination(search: PreparedExploration, seed: string): Dest
   };
 }
 
-function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSearch {
+function applyKeepGoingAndKnownFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSearch {
   const { knownFailure, shard } = flags;
   if (knownFailure === undefined && flags.keepGoing !== true) return search;
   if (knownFailure !== undefined && shard !== undefined)
     throw new UsageError('--known-failure cannot be combined with --shard; use a suite with knownFailures');
   const typos = knownFailure?.map((name) => findFaultTypo(name, search.testbed.families));
-  const typo = typos?.find((one) => one?.isCertain);
+  const typo = typos?.find((found) => found?.isCertain);
   if (typo !== undefined) throw new UsageError(`--known-failure: ${typo.message}`);
-  const isWhole = flags.keepGoing === true && search.strategy.needsWholeRuns === true;
+  const runsToEnd = flags.keepGoing === true && search.strategy.needsWholeRuns === true;
   return {
     ...search,
     createScenario(seed) {
-      const drawn = { ...search.createScenario(seed), ...(isWhole && { failFast: false }) };
+      const drawn = { ...search.createScenario(seed), ...(runsToEnd && { failFast: false }) };
       const scenario = search.kind.search?.continuesAfterFailure === true ? withKeepGoing(drawn) : drawn;
       return knownFailure === undefined ? scenario : withKnownFailures(scenario, knownFailure);
     },
@@ -178,14 +178,16 @@ function splitSeeds(seeds: Seeds, { index, count: shards }: Shard): Seeds {
     throw new UsageError(
       `--shard: ${shards} shards need at least ${shards} runs, but the search has ${count}`,
     );
-  const [from, to] = [index - 1, index].map((border) => Math.floor((count * border) / shards));
+  const from = Math.floor((count * (index - 1)) / shards);
+  const to = Math.floor((count * index) / shards);
   return { first: first + from, count: to - from };
 }
 
 /** `2000`: the seeds 1 to 2000; `100..199`: these seeds; undefined: endless seeds from a random one on. */
-function parseSeeds(text: string | undefined, turns: number): Seeds {
-  // Faults take turns by the seed, and a round begins at 1. A short search on real clusters must not miss that part.
-  if (text === undefined) return { first: 1 + turns * randomInt(Math.floor(SEEDS_MAX / turns)) };
+function parseSeeds(text: string | undefined, cycleLength: number): Seeds {
+  // Consecutive seeds cycle through the fault types, and a cycle begins at 1. A random first seed begins a cycle too,
+  // because a short search on real clusters must not miss its first runs.
+  if (text === undefined) return { first: 1 + cycleLength * randomInt(Math.floor(SEEDS_MAX / cycleLength)) };
   const range = /^(?:(\d{1,15})\.\.)?(\d{1,15})$/.exec(text);
   const first = Number(range?.at(1) ?? 1);
   const count = Number(range?.at(2)) - first + 1;

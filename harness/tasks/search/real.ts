@@ -75,13 +75,13 @@ export class RealRuns implements Evaluator {
       'routine',
     );
     // The seed alone does not repeat a run that avoids the faults of a finding.
-    const isAsDrawn = faults.length === createScenario(seed).faults.length;
-    const destination = isAsDrawn ? seedDestination(this.#prepared, seed) : { store: flags.out };
+    const hasAllFaultsOfSeed = faults.length === createScenario(seed).faults.length;
+    const destination = hasAllFaultsOfSeed ? seedDestination(this.#prepared, seed) : { store: flags.out };
     const options = { ...destination, run, runtime, driver: this.#createDriver(scenario) };
     return runAndStore(scenario, testbed, options, this.#watch);
   }
 
-  /** A run's clock starts when its nodes are ready. */
+  /** The time limits begin when the driver is called, that is, once the nodes are ready. */
   #createDriver(scenario: Scenario): Driver {
     return {
       drive: (run, ...rest) => {
@@ -99,7 +99,7 @@ export class RealRuns implements Evaluator {
   }
 }
 
-/** The time since the clients' work ended, without the audit's removals. 0 for a run that ended at a violation. */
+/** How long the run's closing phase took, without the faults that the audit injects. 0 if it had no such phase. */
 function measureClosingMs({ history, results: { startedMs, faults } }: WrittenRun['record']): number {
   const endNs = waitsIn(history).at(-1)?.value.limit;
   if (startedMs === undefined || endNs === undefined) return 0;
@@ -107,14 +107,14 @@ function measureClosingMs({ history, results: { startedMs, faults } }: WrittenRu
   return Date.now() - startedMs - (endNs + removalsNs) / NANOS_PER_MS;
 }
 
-/** `real` of the JSON report. Programs read it, so the words of `missing` and their order do not change. */
+/** The field `real` of the JSON report. Programs read it, so the wording and the order of `missing` must not change. */
 export function describeReach(
   prepared: PreparedExploration,
   { confirmed }: PairTally,
   missing: readonly MissingRequirement[],
 ): NonNullable<ExplorationReport['real']> {
   const families = listParts(prepared.space).map(({ family }) => family.name);
-  const names = (prefix: string): string[] =>
+  const listMissing = (prefix: string): string[] =>
     missing.flatMap(({ requirement }) =>
       requirement.startsWith(prefix) ? requirement.slice(prefix.length) : [],
     );
@@ -124,8 +124,8 @@ export function describeReach(
     leftOut: explainLeftOut(prepared),
     unconfirmed: families.filter((name) => !confirmed.has(name)),
     missing: [
-      ...names('workload ').map((name) => `the workload ${name}`),
-      ...names('fault ').map((name) => `a confirmed fault of the family ${name}`),
+      ...listMissing('workload ').map((name) => `the workload ${name}`),
+      ...listMissing('fault ').map((name) => `a confirmed fault of the family ${name}`),
     ],
   };
 }

@@ -3,7 +3,7 @@ import type { Exploration } from '../../explore/exploration.ts';
 import type { Validity } from '../../history/checker.ts';
 import { defined } from '../../base/json.ts';
 import type { ExplorationReport, ExplorationState } from '../../../reports/index.ts';
-import { BUDGET, type PreparedExploration } from './plan.ts';
+import { DEFAULT_BUDGET, type PreparedExploration } from './plan.ts';
 
 /** Commands for the next step, if there is one: repeat a run without a verdict, or continue the search. */
 function suggestCommands(
@@ -13,7 +13,7 @@ function suggestCommands(
   const { keepGoing } = flags;
   // Prefer a seed of a workload or fault family that was never tested. Otherwise take the most frequent reason.
   const seed = (unjudged.clientBug ?? unjudged.untested.at(0) ?? unjudged.reasons.at(0))?.seeds.at(0);
-  // After a finding, a run may have avoided faults that its seed alone would have.
+  // After a finding, `--keep-going` removes faults from later runs, so a seed alone no longer repeats such a run.
   const isRepeatable = seed !== undefined && (keepGoing !== true || found.length === 0);
   const hasStopped = keepGoing !== true && found.length > 0;
   const commands = {
@@ -22,7 +22,7 @@ function suggestCommands(
   };
   if (!interrupted && runs > 0) return commands;
   const seeds = planned === undefined ? undefined : `${next}..${firstSeed + planned - 1}`;
-  const budget = interrupted ? flags.budget : BUDGET;
+  const budget = interrupted ? flags.budget : DEFAULT_BUDGET;
   return { ...commands, goOn: command({ seeds, budget, keepGoing }) };
 }
 

@@ -26,7 +26,7 @@ import type { PreparedExploration } from './plan.ts';
 import { RealRuns, describeReach } from './real.ts';
 import { buildReport, summarizeProgress } from './report.ts';
 
-/** A real cluster that does not start takes a minute to say so. */
+/** A real cluster takes about a minute to fail to start, so a search gives up after few such failures. */
 const REAL_HARNESS_FAILURES_MAX = 2;
 
 interface SearchResult {
@@ -42,22 +42,23 @@ export function runSearch(prepared: PreparedExploration, watch: Watch): Promise<
   return withEvaluator(evaluator, watch.signal, () => searchAndJudge(context));
 }
 
-/** A failure outranks everything. */
 export function judgeSearch({ found, runs, unjudged, interrupted }: Exploration): Validity {
   if (found.length > 0) return false;
   return hasEnoughVerdicts(runs, unjudged) && !interrupted ? true : 'unknown';
 }
 
-/** Whether the harness itself failed in most runs. */
 export function didHarnessFail({ runs, unjudged, interrupted }: Exploration): boolean {
-  return 2 * unjudged.harnessFailures > runs && !interrupted;
+  const failedInMostRuns = unjudged.harnessFailures > runs / 2;
+  return failedInMostRuns && !interrupted;
 }
 
 async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const { flags, testbed, coverage, required = [], shard, realRuns } = context;
-  // The program is read while the search runs.
-  const written = coverage?.program.assertions ?? listSourceAssertions(testbed.target, flags.variant);
-  const journal = flags.shard === undefined ? undefined : openSearchJournal(context, await written);
+  // Not awaited yet, so that the source is scanned while the search runs.
+  const declaredAssertions =
+    coverage?.program.assertions ?? listSourceAssertions(testbed.target, flags.variant);
+  const journal =
+    flags.shard === undefined ? undefined : openSearchJournal(context, await declaredAssertions);
   const tally = new CoverageTally();
   const pairs = new PairTally(context.space, context.strategy);
   const checklist = new Checklist(context.requirements);
@@ -75,19 +76,19 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   // A kept cluster would take CPU time and fixed ports from shrinking.
   await realRuns?.close();
   const allNotes = [...notes.notes, ...(realRuns?.clusters.notes ?? [])];
-  const assertions = tally.countAssertions(await written, required);
+  const assertions = tally.countAssertions(await declaredAssertions, required);
   // Shards meet the requirements together, so `merge` checks them.
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
   const neverTrue = shard.count === 1 ? listUnmetAssertions(assertions, required) : [];
   const verdict = judgeSearch(exploration);
-  const doubt = realRuns?.clusters.unknownReason;
-  const lacksEvidence = neverTrue.length > 0 || missing.length > 0 || doubt !== undefined;
+  const unknownReason = realRuns?.clusters.unknownReason;
+  const lacksEvidence = neverTrue.length > 0 || missing.length > 0 || unknownReason !== undefined;
   const leftOut = realRuns ? [] : explainLeftOut(context);
   const leftOutFaults = listLeftOut(context).map(([, name]) => name);
   const real = realRuns && describeReach(context, pairs, missing);
-  const unlisted = {
+  const reportWithoutPage = {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
-    ...defined({ real, doubt }),
+    ...defined({ real, doubt: unknownReason }),
     ...(missing.length > 0 && {
       missing: describeMissing(missing, 'raise --budget or --runs, or change --nemesis'),
     }),
@@ -101,20 +102,20 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
     ...(await followUpSearch(exploration, triage, context)),
     ...(await storeUnknownRun(exploration, context)),
   };
-  const report = addFindingsPage(unlisted, context);
+  const report = addFindingsPage(reportWithoutPage, context);
   journal?.close(report);
   return { report, harnessFailed: didHarnessFail(exploration) };
 }
 
 function createTriage({ testbed, budgetMs, jobs, watch, flags, realRuns }: SearchContext): Triage {
   // --json silences the observer, but a program that also asks for --verbose wants to follow the findings.
-  const isFollowed = flags.json === true && flags.verbose === true;
+  const printsFindings = flags.json === true && flags.verbose === true;
   return new Triage({
     families: testbed.families,
     isReal: realRuns !== undefined,
     budgetMs: budgetMs && budgetMs * jobs,
     announce: (line) =>
-      isFollowed ? void process.stderr.write(`· ${printable(line)}\n`) : watch.observer.phase(line),
+      printsFindings ? void process.stderr.write(`· ${printable(line)}\n`) : watch.observer.phase(line),
   });
 }
 
@@ -125,9 +126,9 @@ async function search(
 ): Promise<Exploration> {
   const { runs, budgetMs, firstSeed, realRuns, jobs, evaluator, createScenario } = context;
   const { observer, signal } = context.watch;
-  const steers = triage !== undefined && context.strategy.needsWholeRuns !== true;
+  const avoidsKnownTriggers = triage !== undefined && context.strategy.needsWholeRuns !== true;
   const explorer = new Explorer({
-    draw: steers ? (seed) => triage.avoidKnownTriggers(createScenario(seed)) : createScenario,
+    draw: avoidsKnownTriggers ? (seed) => triage.avoidKnownTriggers(createScenario(seed)) : createScenario,
     triage,
     evaluator,
     firstSeed,

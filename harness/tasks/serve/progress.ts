@@ -43,20 +43,20 @@ export class ProgressReader {
     await this.#log.read((line) => {
       this.#phases = [...this.#phases, line.replace(/^\S+T(\S+)\.\d+Z/, '$1')].slice(-PHASES_MAX);
     });
-    await this.#history.read((line) => this.#take(line));
-    const now = Math.floor(this.#elapsedNs / NANOS_PER_SECOND);
-    const length = Math.min(now, RATE_SECONDS);
+    await this.#history.read((line) => this.#countLine(line));
+    const elapsedSeconds = Math.floor(this.#elapsedNs / NANOS_PER_SECOND);
+    const length = Math.min(elapsedSeconds, RATE_SECONDS);
     return {
       phases: this.#phases,
       elapsedNs: this.#elapsedNs,
       counts: { ...this.#counts },
-      rates: Array.from({ length }, (_, place) => this.#getRate(now - length + place)),
+      rates: Array.from({ length }, (_, offset) => this.#getRate(elapsedSeconds - length + offset)),
       faults: Object.values(readFacts(this.#directory).faults ?? {}),
       latest: hideInReport(this.#latest, 'user').toReversed(),
     };
   }
 
-  #take(line: string): void {
+  #countLine(line: string): void {
     const entry = parseLine(line, isEntry);
     if (entry === undefined) return;
     this.#elapsedNs = entry.time;
@@ -65,7 +65,8 @@ export class ProgressReader {
     const second = Math.floor(entry.time / NANOS_PER_SECOND);
     const { ok, all } = this.#getRate(second);
     this.#bySecond.set(second, { ok: ok + Number(entry.type === 'ok'), all: all + 1 });
-    if (this.#latest.push(entry) > LATEST_MAX) this.#latest.shift();
+    this.#latest.push(entry);
+    if (this.#latest.length > LATEST_MAX) this.#latest.shift();
   }
 
   #getRate(second: number): Progress['rates'][number] {
@@ -82,25 +83,23 @@ class Tail {
   readonly #path: string;
   readonly #decoder = new StringDecoder();
   #offset = 0;
-  #torn = '';
+  #partialLine = '';
 
   constructor(path: string) {
     this.#path = path;
   }
 
-  async read(take: (line: string) => void): Promise<void> {
+  async read(onLine: (line: string) => void): Promise<void> {
     // Stops at the present end, because a simulated run may write faster than this reads.
     const end = (statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0) - 1;
     if (end < this.#offset) return;
-    for await (const piece of createReadStream(this.#path, {
-      start: this.#offset,
-      end,
-    }) as AsyncIterable<Buffer>) {
+    const pieces: AsyncIterable<Buffer> = createReadStream(this.#path, { start: this.#offset, end });
+    for await (const piece of pieces) {
       this.#offset += piece.length;
       const lines = this.#decoder.write(piece).split('\n');
-      lines[0] = this.#torn + lines[0];
-      [this.#torn] = lines.splice(-1);
-      for (const line of lines) take(line);
+      lines[0] = this.#partialLine + lines[0];
+      this.#partialLine = lines.pop() ?? '';
+      for (const line of lines) onLine(line);
     }
   }
 }

@@ -33,7 +33,7 @@ import { isRunDirectory } from '../../store/directory.ts';
 /** The pause between two polls of the store. It grows with a large store, to leave the processor to the tests. */
 const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 5000;
-const PAUSE_PER_WORK = 10;
+const PAUSE_PER_POLL_TIME = 10;
 
 /** Reads the store, and returns a server that listens. Throws a UsageError if it cannot. */
 export async function startServer(
@@ -55,10 +55,10 @@ export async function startServer(
   });
   app.get('/', (context) => serveLive(context, async () => suiteView(await catalogue.suite(), true)));
   app.get('/suite/:id', (context) => serveSuite(context, catalogue, context.req.param('id')));
-  app.get('/run', (context) => watch(context, catalogue));
+  app.get('/run', (context) => serveRun(context, catalogue));
   app.get('/file', (context) => serveFile(context, catalogue));
   app.get('/file/:path{.+}', (context) => serveByPath(context, catalogue, context.req.param('path')));
-  app.get('/compare', (context) => compare(context, catalogue));
+  app.get('/compare', (context) => serveComparison(context, catalogue));
   app.get('/archive', (context) => serveArchive(context, catalogue));
   app.get('/delete', (context) =>
     context.html(viewPage(deleteView(requireEndedRun(context, catalogue)), 'served')),
@@ -70,7 +70,8 @@ export async function startServer(
   app.get('/favicon.ico', (context) => context.body(null, 204));
   app.notFound((context) => context.html(viewPage(errorView('There is no such page.'), 'served'), 404));
   app.onError((error, context) => {
-    const status = error instanceof HTTPException ? error.status : error instanceof UsageError ? 422 : 500;
+    const defaultStatus = error instanceof UsageError ? 422 : 500;
+    const status = error instanceof HTTPException ? error.status : defaultStatus;
     return context.html(viewPage(errorView(error.message), 'served'), status);
   });
   const server = createAdaptorServer({ fetch: app.fetch });
@@ -117,7 +118,7 @@ async function serveLive(context: Context, render: () => Promise<View>): Promise
       const changed = Object.entries((await render()).regions)
         .map(([name, part]) => ({ name, hash: hashOf(part.html), ...part }))
         .filter(({ name, hash }) => sent.get(name) !== hash);
-      const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_PER_WORK * (performance.now() - begun));
+      const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_PER_POLL_TIME * (performance.now() - begun));
       if (changed.length > 0) await stream.writeSSE({ data: JSON.stringify(changed) });
       for (const { name, hash } of changed) sent.set(name, hash);
       await stream.sleep(Math.max(PAUSE_MS_MIN, pauseMs));
@@ -133,7 +134,7 @@ function serveSuite(context: Context, catalogue: Catalogue, id: string): Promise
   });
 }
 
-function watch(context: Context, catalogue: Catalogue): Promise<Response> {
+function serveRun(context: Context, catalogue: Catalogue): Promise<Response> {
   const { path } = requireRun(catalogue, context.req.query('run'));
   const directory = join(catalogue.store, path);
   const progress = new ProgressReader(directory);
@@ -157,7 +158,7 @@ function listVisibleFiles(directory: string): StoredFile[] {
 }
 
 /** Only HTML at the top of a run is a page. Everything else is text, whatever a node has named it. */
-function describeFile(name: string): Record<string, string> {
+function createFileHeaders(name: string): Record<string, string> {
   return {
     'Content-Security-Policy': STORED_FILE_POLICY,
     'Content-Type': `text/${/^[^/]+\.html$/.test(name) ? 'html' : 'plain'}; charset=utf-8`,
@@ -168,7 +169,9 @@ function describeFile(name: string): Record<string, string> {
 /** Sends the page of a search, and follows its relative links: to a run's report, or to a run without one. */
 function serveByPath(context: Context, catalogue: Catalogue, path: string): Response {
   if (listSearches(catalogue.store).some((search) => search.path === path))
-    return send(context, describeFile(basename(path)), () => createReadStream(join(catalogue.store, path)));
+    return send(context, createFileHeaders(basename(path)), () =>
+      createReadStream(join(catalogue.store, path)),
+    );
   const run = catalogue.find(path);
   if (run?.report !== undefined) return context.redirect(fileLink(path, run.report, true));
   return context.redirect(fileLink(requireRun(catalogue, dirname(path)).path, basename(path), true));
@@ -178,7 +181,7 @@ async function serveFile(context: Context, catalogue: Catalogue): Promise<Respon
   const run = requireRun(catalogue, context.req.query('run'));
   const directory = join(catalogue.store, run.path);
   const name = context.req.query('name') ?? '';
-  const headers = describeFile(name);
+  const headers = createFileHeaders(name);
   if (listFiles(directory).includes(name)) {
     return send(context, headers, () => createReadStream(join(directory, name)));
   }
@@ -212,7 +215,7 @@ function safeName(path: string): string {
   return path.replaceAll(/[^\w.-]/g, '_');
 }
 
-async function compare(context: Context, catalogue: Catalogue): Promise<Response> {
+async function serveComparison(context: Context, catalogue: Catalogue): Promise<Response> {
   const runs = (context.req.queries('run') ?? []).map((path) => requireRun(catalogue, path));
   if (runs.length !== 2) throw new HTTPException(400, { message: 'Select two runs to compare them.' });
   const [a, b] = await Promise.all(runs.map(async (run) => ({ run, record: await catalogue.load(run) })));

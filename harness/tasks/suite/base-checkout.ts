@@ -1,11 +1,8 @@
 /**
- * A checkout of the base commit in which runs can be made. The base must not run any code of the change, or a new bug
- * would show there too and look like an old one. So the base borrows the project's installed packages only if the
- * change has left the dependencies alone, and links to workspaces lead to the base's own. Otherwise `baseSetup` must
- * install them.
- *
- * Too many ways lead back into the working tree to close them all: an absolute path, NODE_PATH, an installed package
- * that imports a workspace. So each run lists the files that it loads, and does not count if one belongs to the change.
+ * A checkout of the base commit in which runs can be made. It must not run any code of the change, or a new bug would
+ * look like an old one. So it links to the project's installed packages only if the dependencies are unchanged, and
+ * otherwise needs `baseSetup`. Absolute paths and NODE_PATH can still lead into the working tree, so each run lists the
+ * files that it loads, and does not count if one belongs to the change.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -39,18 +36,20 @@ const LOCK_FILES = {
 const PATCHES = 'patches/**/*.patch';
 const MODULES = 'node_modules';
 /** The directory and the name of the innermost installed package in a path. */
-const INSTALLED = /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)/;
-const OUTPUT_MAX = 300;
+const INSTALLED_PACKAGE = /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)/;
+const ERROR_OUTPUT_MAX = 300;
 
 /** Rejects with a HarnessError that says why there is no usable copy. */
 export async function prepareBase(base: BaseSettings, scratch: string, signal: AbortSignal): Promise<InBase> {
   const copy = checkOut(base, scratch);
   const inBase: InBase = (path) => {
-    const within = existsSync(path) ? relative(base.root, realpathSync(path)) : '..';
-    return within.split(sep)[0] !== '..' && existsSync(join(copy, within)) ? join(copy, within) : undefined;
+    if (!existsSync(path)) return undefined;
+    const realPath = realpathSync(path);
+    const inCopy = join(copy, relative(base.root, realPath));
+    return isInside(base.root, realPath) && existsSync(inCopy) ? inCopy : undefined;
   };
-  if (base.setup === undefined) lendModules(base, copy);
-  else await setUp(base.setup, inBase(base.home) ?? copy, signal);
+  if (base.setup === undefined) linkInstalledPackages(base, copy);
+  else await runSetupCommand(base.setup, inBase(base.home) ?? copy, signal);
   return inBase;
 }
 
@@ -62,7 +61,7 @@ function suggestSetup(base: BaseSettings): string {
   return `give the configuration a baseSetup command that installs and builds the base commit, such as '${example}'`;
 }
 
-function lendModules(base: BaseSettings, copy: string): void {
+function linkInstalledPackages(base: BaseSettings, copy: string): void {
   const changed = changedSince(base, [...Object.keys(LOCK_FILES), PATCHES]).at(0);
   if (changed !== undefined) throw new HarnessError(`${changed} has changed; ${suggestSetup(base)}`);
   const visit = (directory: string): void => {
@@ -82,7 +81,7 @@ function linkPackages(directory: string, root: string, copy: string): void {
     if (name.startsWith('@')) linkPackages(path, root, copy);
     else if (existsSync(join(root, path))) {
       const real = realpathSync(join(root, path));
-      const isWorkspace = isInside(root, real) && !INSTALLED.test(relative(root, real));
+      const isWorkspace = isInside(root, real) && !INSTALLED_PACKAGE.test(relative(root, real));
       symlinkSync(isWorkspace ? join(copy, relative(root, real)) : real, join(copy, path));
     }
   }
@@ -101,15 +100,15 @@ export async function launchOnBase(
   const list = join(mkdtempSync(join(scratch, 'loaded-')), 'files');
   const launched = await launch(words, { ...launching, env: { [LOADED_FILES]: list } });
   const loaded = [...new Set(existsSync(list) ? readFileSync(list, 'utf8').trimEnd().split('\n') : [])];
-  const borrowed = loaded.filter((path) => isInside(base.root, path) && !isInside(scratch, path));
-  const own = findProjectCode(
-    borrowed.map((path) => relative(base.root, path)),
+  const fromWorkingTree = loaded.filter((path) => isInside(base.root, path) && !isInside(scratch, path));
+  const projectFile = findProjectCode(
+    fromWorkingTree.map((path) => relative(base.root, path)),
     base,
   );
-  if (own !== undefined) {
+  if (projectFile !== undefined) {
     const remedy = base.setup === undefined ? suggestSetup(base) : 'let baseSetup install or build that file';
     throw new HarnessError(
-      `the base commit loads ${own} from the working tree, so it may run code from your change; ` +
+      `the base commit loads ${projectFile} from the working tree, so it may run code from your change; ` +
         `use relative paths, or ${remedy}`,
     );
   }
@@ -123,14 +122,14 @@ export async function launchOnBase(
  */
 function findProjectCode(paths: readonly string[], base: Base): string | undefined {
   const manifests = findFiles(base, 'package.json').filter(
-    (file) => !INSTALLED.test(relative(base.root, file)),
+    (file) => !INSTALLED_PACKAGE.test(relative(base.root, file)),
   );
-  const own = new Set(manifests.map(readPackageId));
+  const projectPackageIds = new Set(manifests.map(readPackageId));
   return paths.find((path) => {
-    const installed = INSTALLED.exec(path);
+    const installed = INSTALLED_PACKAGE.exec(path);
     if (installed === null || installed[1].startsWith('.')) return true;
     const id = readPackageId(join(base.root, installed[0], 'package.json'));
-    return id !== undefined && own.has(id);
+    return id !== undefined && projectPackageIds.has(id);
   });
 }
 
@@ -140,12 +139,12 @@ function readPackageId(manifest: string): string | undefined {
   return fields ? `${fields['name'] ?? ''}@${fields['version'] ?? ''}` : undefined;
 }
 
-async function setUp(command: string, cwd: string, signal: AbortSignal): Promise<void> {
+async function runSetupCommand(command: string, cwd: string, signal: AbortSignal): Promise<void> {
   const child = spawn(command, { cwd, shell: true, signal, stdio: ['ignore', 'ignore', 'pipe'] });
   let errors = '';
   child.stderr
     .setEncoding('utf8')
-    .on('data', (text: string) => (errors = (errors + text).slice(-OUTPUT_MAX)));
+    .on('data', (text: string) => (errors = (errors + text).slice(-ERROR_OUTPUT_MAX)));
   const [code] = (await once(child, 'close')) as [number | null];
   if (code !== 0)
     throw new HarnessError(

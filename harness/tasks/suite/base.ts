@@ -1,9 +1,7 @@
 /**
- * `--base`: repeats failed runs with the code from before the change, and notes their outcomes in the journal. If
- * anything goes wrong here, the failure still blocks the merge.
- *
- * For a known failure it repeats the entry's first runs, whether they have failed or not, to measure its share on
- * the base. If that goes wrong, the failure stays excused, as it is without `--base`.
+ * `--base`: repeats failed runs on the commit before the change, and records in the journal whether they fail there
+ * too. For a known failure, it repeats the entry's first runs, to compare how often the failure occurs. An error here
+ * leaves the verdict as it would be without `--base`.
  */
 import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -42,9 +40,9 @@ import { writeReplay } from '../../repro/tasks/suite-entry.ts';
 import { isSimulator, SIM } from '../../base/simulators.ts';
 
 /** The most failed runs of one kind that are repeated on the base. */
-const TRIED_MAX = { sim: 6, real: 2 };
+const RUNS_PER_FAILURE_MAX = { sim: 6, real: 2 };
 /** Attempts for each real run, because a real run does not fail every time. */
-const REAL_TRIES = 3;
+const ATTEMPTS_PER_REAL_RUN = 3;
 /** The most runs of an entry, in all shards together, that measure the shares of its known failures on the base. */
 const SAMPLE_MAX = { sim: 50, real: 10 };
 
@@ -73,15 +71,8 @@ export async function tryOnBase(
   { jobs, watch }: { readonly jobs: number; readonly watch: Watch },
 ): Promise<void> {
   const runs = journal.lines.filter((line) => line.line === 'run');
-  // The failure that a regression guards against always blocks. Its simulated neighbours may also find an older one.
-  const groups = groupFailures(header, runs, journal.lines).filter(
-    ({ blocks, entry, failure, runs: [run] }) => {
-      const { about } = entries[entry];
-      const mayFindOthers = isSimulator(about.runtime) || findRunTraits(about).isExhaustive;
-      return (
-        blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, readFinding(run, failure))))
-      );
-    },
+  const groups = groupFailures(header, runs, journal.lines).filter((group) =>
+    mayBeOld(group, entries[group.entry]),
   );
   const { signal } = watch;
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-base-')));
@@ -97,22 +88,22 @@ export async function tryOnBase(
       const entry = entries[group.entry];
       const phase = `trying to reproduce the failure of ${entry.name} ${onBase}`;
       const found = await withProgress(phase, watch, async () =>
-        tryGroup(entry, group, await prepare()),
-      ).catch(describeTrouble);
+        reproduceFailure(entry, group, await prepare()),
+      ).catch(toErrorOutcome);
       const seed = group.finding && group.runs[0].seed;
       journal.add({ line: 'base', entry: group.entry, failure: group.failure, seed, ...found });
     }
     for (const sample of planSamples(header, runs)) {
       if (signal.aborted || isUnchanged(base)) return;
-      const { entry: place, seeds, shares } = sample;
-      const entry = entries[place];
+      const { entry: entryIndex, seeds, shares } = sample;
+      const entry = entries[entryIndex];
       const phase = `counting the known failures of ${entry.name} ${onBase}`;
       const found = await withProgress(phase, watch, async () =>
-        trySample(entry, sample, header, await prepare()),
-      ).catch((error: unknown) => shares.map(() => describeTrouble(error)));
+        countKnownFailures(entry, sample, header, await prepare()),
+      ).catch((error: unknown) => shares.map(() => toErrorOutcome(error)));
       for (const [at, { known }] of shares.entries()) {
         const [failure] = header.known[known].failures;
-        journal.add({ line: 'base', entry: place, failure, seed: seeds[0], known, ...found[at] });
+        journal.add({ line: 'base', entry: entryIndex, failure, seed: seeds[0], known, ...found[at] });
       }
     }
   } finally {
@@ -120,7 +111,15 @@ export async function tryOnBase(
   }
 }
 
-function describeTrouble(error: unknown): BaseOutcome {
+/** The failure that a regression guards against always blocks. But its similar runs may find another, older failure. */
+function mayBeOld({ blocks, failure, runs: [run] }: FailedRuns, { about }: PlannedEntry): boolean {
+  if (!blocks) return false;
+  if (about.kind === 'test') return true;
+  const mayFindOthers = isSimulator(about.runtime) || findRunTraits(about).isExhaustive;
+  return mayFindOthers && !isKept(about, readFinding(run, failure));
+}
+
+function toErrorOutcome(error: unknown): BaseOutcome {
   return { tried: 0, same: 0, seen: [], doubt: messageOf(error) };
 }
 
@@ -131,27 +130,31 @@ interface Sample {
   readonly shares: readonly KnownShare[];
 }
 
-/** Only a single shard knows all runs, and so can leave out the runs that cannot show a rise any more. */
+/**
+ * Whether the base's runs can still show that the change has made a known failure more frequent. One shard of several
+ * does not know the totals, so it cannot rule that out.
+ */
 function mayShowRise({ shard }: ShardPlan, share: Tally, base: Tally): boolean {
   return shard.count > 1 || hasRisen(share, base);
 }
 
 function planSamples(header: ShardPlan, runs: readonly RunLine[]): Sample[] {
-  const limited = measureShares(header, runs).filter(({ known }) => header.known[known].maxShare !== 1);
-  return [...Map.groupBy(limited, ({ entry }) => entry)].flatMap(([entry, own]) => {
+  const limitedShares = measureShares(header, runs).filter(({ known }) => header.known[known].maxShare !== 1);
+  return [...Map.groupBy(limitedShares, ({ entry }) => entry)].flatMap(([entry, entryShares]) => {
     const { kind, runtime } = header.entries[entry];
     const seeds = runs
       .filter((run) => run.entry === entry)
       .sort((left, right) => left.run - right.run)
       .slice(0, Math.ceil(SAMPLE_MAX[runtime === 'sim' ? 'sim' : 'real'] / header.shard.count))
       .map(({ seed }) => seed);
-    const shares = own.filter((share) => mayShowRise(header, share, { failed: 0, runs: seeds.length }));
+    const shares = entryShares.filter((share) =>
+      mayShowRise(header, share, { failed: 0, runs: seeds.length }),
+    );
     return kind === 'test' && shares.length > 0 ? { entry, seeds, shares } : [];
   });
 }
 
-/** Returns an outcome for each of the sample's shares. */
-async function trySample(
+async function countKnownFailures(
   entry: PlannedEntry,
   { seeds, shares }: Sample,
   header: ShardPlan,
@@ -160,12 +163,12 @@ async function trySample(
   const counted: Pick<RunLine, 'failures' | 'faultKinds'>[] = [];
   const countFailed = ({ known }: KnownShare): number =>
     counted.filter((run) => header.known[known].failures.some((name) => hasFailure(run, name))).length;
-  const isOpen = (share: KnownShare): boolean =>
+  const isUndecided = (share: KnownShare): boolean =>
     mayShowRise(header, share, { failed: countFailed(share), runs: seeds.length });
-  const width = findWidth(entry, request);
-  for (let at = 0; at < seeds.length && shares.some(isOpen); at += width) {
+  const parallelRuns = countParallelRuns(entry, request);
+  for (let at = 0; at < seeds.length && shares.some(isUndecided); at += parallelRuns) {
     const runs = await Promise.all(
-      seeds.slice(at, at + width).map(async (seed) => {
+      seeds.slice(at, at + parallelRuns).map(async (seed) => {
         const scenario = entry.createScenario?.(seed);
         const words = scenario
           ? writeBaseReplay(scenario, inSimulator(entry.about), request)
@@ -181,38 +184,45 @@ async function trySample(
     counted.push(...runs.flat());
   }
   if (counted.length === 0) throw new HarnessError('all its runs were unknown, or failed in another way');
-  const doubt = findDoubt(entry, request.base);
+  const doubt = explainUnreliableBase(entry, request.base);
   return shares.map((share) => ({ tried: counted.length, same: countFailed(share), seen: [], doubt }));
 }
 
-function findWidth({ about }: PlannedEntry, { jobs }: BaseRequest): number {
+function countParallelRuns({ about }: PlannedEntry, { jobs }: BaseRequest): number {
   return about.runtime === 'running' ? 1 : jobs;
 }
 
-async function tryGroup(
+async function reproduceFailure(
   entry: PlannedEntry,
-  { runs: all, failure, finding }: FailedRuns,
+  { runs: failedRuns, failure, finding }: FailedRuns,
   request: BaseRequest,
 ): Promise<BaseOutcome> {
   const { runtime } = entry.about;
   // The other runs of a finding had more faults, under which the base may fail in the same way for another reason.
-  const runs = all.filter(({ seed }) => finding === undefined || seed === finding.seed);
+  const runs = failedRuns.filter(({ seed }) => finding === undefined || seed === finding.seed);
   // Try one run of each symptom first. The failure counts as old only if the base shows every symptom.
-  const unlike = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(([first]) => first);
-  const chosen = [...new Set([...unlike, ...runs])].slice(0, TRIED_MAX[runtime === 'sim' ? 'sim' : 'real']);
-  const wanted = readFinding(all[0], failure);
-  const width = findWidth(entry, request);
-  const shown: string[][] = [];
-  for (let at = 0; at < chosen.length; at += width)
-    shown.push(
-      ...(await Promise.all(chosen.slice(at, at + width).map((run) => tryRun(entry, run, wanted, request)))),
+  const onePerSymptom = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(
+    ([first]) => first,
+  );
+  const chosen = [...new Set([...onePerSymptom, ...runs])].slice(
+    0,
+    RUNS_PER_FAILURE_MAX[runtime === 'sim' ? 'sim' : 'real'],
+  );
+  const wanted = readFinding(failedRuns[0], failure);
+  const parallelRuns = countParallelRuns(entry, request);
+  const failuresByRun: string[][] = [];
+  for (let at = 0; at < chosen.length; at += parallelRuns)
+    failuresByRun.push(
+      ...(await Promise.all(
+        chosen.slice(at, at + parallelRuns).map((run) => repeatRun(entry, run, wanted, request)),
+      )),
     );
-  const same = shown.filter((kinds) => includesFinding(kinds, wanted)).length;
+  const same = failuresByRun.filter((kinds) => includesFinding(kinds, wanted)).length;
   return {
     tried: chosen.length,
     same,
-    seen: [...new Set(shown.flat())],
-    doubt: findDoubt(entry, request.base),
+    seen: [...new Set(failuresByRun.flat())],
+    doubt: explainUnreliableBase(entry, request.base),
   };
 }
 
@@ -220,13 +230,13 @@ function includesFinding(names: readonly string[], finding: Finding): boolean {
   return names.some((name) => isSameFinding(finding, parseName(name)));
 }
 
-function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
+function explainUnreliableBase({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
   if (isUnchanged(base)) return 'the base commit is identical to the code under test';
   return base.setup === undefined ? findKind(testbed.target).baseCommitCaveat : undefined;
 }
 
 /** The kinds of failures that the run shows on the base. Rejects if it cannot be run there. */
-async function tryRun(
+async function repeatRun(
   entry: PlannedEntry,
   run: RunPart,
   wanted: Finding,
@@ -251,7 +261,7 @@ async function runOnBase(entry: PlannedEntry, words: string[], request: BaseRequ
   if (isPath(target) && inBase(target) === undefined)
     throw new HarnessError(`the base commit does not contain ${target}`);
   // If splitbrain is among the project's own files, the base must run its own copy.
-  const there = {
+  const launchOptions = {
     store: join(scratch, 'store'),
     known: entry.known,
     signal,
@@ -260,7 +270,7 @@ async function runOnBase(entry: PlannedEntry, words: string[], request: BaseRequ
   const cwd = inBase('.');
   if (cwd === undefined) throw new HarnessError('the base commit does not contain the working directory');
   signal.throwIfAborted();
-  const { run, code, error } = await launchOnBase(words, { ...there, cwd }, request);
+  const { run, code, error } = await launchOnBase(words, { ...launchOptions, cwd }, request);
   if (run === undefined && code !== EXIT.invalid) throw new HarnessError(error);
   const results = run?.results;
   const failures = results === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(results)?.names ?? []);
@@ -273,14 +283,16 @@ function listRepeatCommands(
   { seed, directory, failures = [], findings, finding }: RunPart,
   request: BaseRequest,
 ): string[][] {
-  if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
+  if (entry.createScenario === undefined)
+    return Array.from({ length: ATTEMPTS_PER_REAL_RUN }, () => entry.words(seed));
   const planned = entry.createScenario(seed);
   const narrowed = findRunKind(planned).narrowForBase?.(planned, findings?.[failures[0]].pairs ?? []);
   if (narrowed !== undefined) return [writeBaseReplay(narrowed, entry.about, request)];
-  const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
-  const repro = existsSync(file) ? readRepro(file) : undefined;
+  const file = directory === undefined ? undefined : join(request.store, directory, RUN_FILES.repro);
+  const repro = file !== undefined && existsSync(file) ? readRepro(file) : undefined;
   const shrunk = repro?.shrunk === undefined ? [] : [repro.scenario];
-  const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [planned, ...shrunk];
+  const isExampleOfFinding = finding?.seed === seed && repro !== undefined;
+  const scenarios = isExampleOfFinding ? [repro.scenario] : [planned, ...shrunk];
   return scenarios.map((scenario) => writeBaseReplay(scenario, inSimulator(entry.about), request));
 }
 

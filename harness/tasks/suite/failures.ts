@@ -22,8 +22,7 @@ import { createRunDirectory, linkLatest } from '../../store/directory.ts';
 
 /** An entry's first run with a given kind of failure. Its directory has only the repro so far. */
 export interface FirstFailure extends Pick<FailureGroup, 'scenario' | 'failure'> {
-  /** The index of the entry in the plan. */
-  readonly place: number;
+  readonly entryIndex: number;
   readonly entry: PlannedEntry;
   readonly run: NewRun;
   readonly lead: Pick<GateFinding, 'failure' | 'status'>;
@@ -34,27 +33,27 @@ const REPORTS_MAX = 10;
 const SHRUNK_MAX = 3;
 
 export async function followUpFirstFailures(
-  firsts: readonly FirstFailure[],
+  firstFailures: readonly FirstFailure[],
   journal: JournalWriter,
   getEvaluator: (testbed: Testbed) => Evaluator,
   watch: Watch,
 ): Promise<void> {
   const { store } = journal;
   const isKnown = ({ lead }: FirstFailure): boolean => lead.status === 'known';
-  const ordered = firsts.toSorted((left, right) => Number(isKnown(left)) - Number(isKnown(right)));
+  const newFirst = firstFailures.toSorted((left, right) => Number(isKnown(left)) - Number(isKnown(right)));
   // `keep store/latest` must get a new failure, even if a known one came after it.
-  const newest = firsts.findLast((first) => !isKnown(first));
+  const newest = firstFailures.findLast((first) => !isKnown(first));
   if (newest !== undefined) linkLatest(store, newest.run.directory);
-  const shrunk = new Set<string>();
-  for (const first of ordered.slice(0, REPORTS_MAX)) {
+  const shrunkBugs = new Set<string>();
+  for (const first of newFirst.slice(0, REPORTS_MAX)) {
     if (watch.signal.aborted) return;
-    const { place, entry, scenario, run, lead } = first;
+    const { entryIndex, entry, scenario, run, lead } = first;
     const { about, testbed, shrinkMs } = entry;
     const bug = JSON.stringify([about.target, about.variant, lead.failure]);
-    const isShrunk =
-      shrinkMs !== undefined && !isKnown(first) && !shrunk.has(bug) && shrunk.size < SHRUNK_MAX;
-    if (isShrunk) shrunk.add(bug);
-    // The entry's command does not know the known failures, so its run would stop at one.
+    const shouldShrink =
+      shrinkMs !== undefined && !isKnown(first) && !shrunkBugs.has(bug) && shrunkBugs.size < SHRUNK_MAX;
+    if (shouldShrink) shrunkBugs.add(bug);
+    // The entry's command does not tolerate known failures, so it would stop before this failure.
     const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
     const runtime = await findSimRuntime(testbed, about.variant);
     const context = { testbed, runtime, evaluator: getEvaluator(testbed), watch };
@@ -64,19 +63,19 @@ export async function followUpFirstFailures(
       watch.observer.phase(`could not write the report: ${messageOf(error)}`);
     });
     if (stored === undefined) continue;
-    const failure = await followUp(stored, { ...context, budgetMs: isShrunk ? shrinkMs : undefined });
+    const failure = await followUp(stored, { ...context, budgetMs: shouldShrink ? shrinkMs : undefined });
     if (failure.unrepeatable)
       watch.observer.phase(
         'the run did not fail when it was repeated; set verifyDeterminism to find out why',
       );
-    journal.add(keptLine(place, summarizeFailure(failure, runtime), store));
+    journal.add(keptLine(entryIndex, summarizeFailure(failure, runtime), store));
   }
 }
 
 /** Stores and shrinks the findings of an entry. Together they get as much time as the first failures of a shard. */
 export async function journalFindings(
   triage: Triage,
-  place: number,
+  entryIndex: number,
   { testbed, shrinkMs, about }: PlannedEntry,
   journal: JournalWriter,
   context: { readonly evaluator: Evaluator; readonly watch: Watch },
@@ -90,7 +89,7 @@ export async function journalFindings(
     store,
     shrinking,
   });
-  for (const line of listFindingLines(place, listed, store)) journal.add(line);
+  for (const line of listFindingLines(entryIndex, listed, store)) journal.add(line);
 }
 
 /** Stores only the repro of a failed run, and returns the directory for its line in the journal. */

@@ -13,9 +13,9 @@ import { suiteRunEnvironment } from '../common/suite-run.ts';
 
 export const LAUNCHER = fileURLToPath(locateInPackage('harness/cli/splitbrain.js'));
 
-const ERRORS_MAX = 2000;
+const STDERR_CHARACTERS_MAX = 2000;
 /** Begins the line that `--json` prints. A target may print lines of its own. */
-const RESULT = '{"directory":';
+const RESULT_PREFIX = '{"directory":';
 
 export interface Launched {
   /** Absent if the command ended without a verdict. */
@@ -56,17 +56,23 @@ export async function launch(words: readonly string[], options: LaunchOptions): 
   child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
   child.stderr
     .setEncoding('utf8')
-    .on('data', (text: string) => (errors = (errors + text).slice(-ERRORS_MAX)));
+    .on('data', (text: string) => (errors = (errors + text).slice(-STDERR_CHARACTERS_MAX)));
   try {
     const [code, killedBy] = (await once(child, 'close')) as [number | null, string | null];
-    const at = output.lastIndexOf(RESULT);
-    const said = errors.lastIndexOf('splitbrain: ');
-    const ended = `the process of the run exited with ${killedBy ?? `exit code ${String(code)}`}`;
+    const resultStart = output.lastIndexOf(RESULT_PREFIX);
+    const messageStart = errors.lastIndexOf('splitbrain: ');
+    const exitDescription = `the process of the run exited with ${killedBy ?? `exit code ${String(code)}`}`;
     const error =
-      said < 0 ? `${ended} ${errors}`.trim() : errors.slice(said).replace('splitbrain: ', '').trim();
+      messageStart < 0
+        ? `${exitDescription} ${errors}`.trim()
+        : errors.slice(messageStart).replace('splitbrain: ', '').trim();
     // A run that a user's `process.exit()` has cut short is printed too, but only the error explains it.
-    if (at < 0 || code === EXIT.usage) return { code, error };
-    return { code, error, run: JSON.parse(output.slice(at).split('\n')[0]) as NonNullable<Launched['run']> };
+    if (resultStart < 0 || code === EXIT.usage) return { code, error };
+    return {
+      code,
+      error,
+      run: JSON.parse(output.slice(resultStart).split('\n')[0]) as NonNullable<Launched['run']>,
+    };
   } catch (error) {
     return { code: EXIT.harness, error: `the process of the run gave no result: ${String(error)}` };
   } finally {

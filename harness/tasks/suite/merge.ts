@@ -33,11 +33,11 @@ export function mergeShards(directories: readonly string[], options: MergeOption
   const { journals, unreadable } = readJournals(directories, progress);
   const expected = { plan: options.plan, commit: findExpectedCommit(options, journals) };
   const { own, foreign } = joinAttempts(journals, expected);
-  const moved = own.map((journal, place) => {
-    progress(`copying the runs of shard ${place + 1} of ${own.length}`);
+  const inMergedStore = own.map((journal, index) => {
+    progress(`copying the runs of shard ${index + 1} of ${own.length}`);
     return realpathSync(journal.store) === store ? journal : copyInto(store, journal);
   });
-  const joined = joinAttempts([...moved, ...foreign.flat()], expected);
+  const joined = joinAttempts([...inMergedStore, ...foreign.flat()], expected);
   const absent = directories
     .filter((path) => !existsSync(path))
     .map((path) => `There is no directory ${path}.`);
@@ -52,8 +52,8 @@ function readJournals(
 ): { readonly journals: Journal[]; readonly unreadable: string[] } {
   const files = [...new Set(directories.flatMap((path) => findJournals(resolve(path))))];
   const unreadable: string[] = [];
-  const journals = files.flatMap((file, place) => {
-    progress(`reading shard results file ${place + 1} of ${files.length}`);
+  const journals = files.flatMap((file, index) => {
+    progress(`reading shard results file ${index + 1} of ${files.length}`);
     try {
       return readJournal(file);
     } catch (error) {
@@ -71,6 +71,7 @@ function findExpectedCommit({ commit }: MergeOptions, journals: readonly Journal
   if (commit !== undefined && !/^[\w./~^@{}-]+$/.test(commit))
     throw new UsageError(`--commit: expected the commit that the shards have tested, got "${commit}"`);
   if (commit !== undefined) return commitOf('.', commit) ?? commit;
+  // HEAD is meaningful only if `merge` runs in the project that the shards have tested.
   const isProject = journals.some(
     ({ header: { config, checkout } }) => checkout && config && existsSync(config),
   );
@@ -103,8 +104,9 @@ function copyInto(store: string, journal: Journal): Journal {
 function copyRun(from: string, to: string, target: string): boolean {
   if (![dirname(from), from].every((path) => lstatSync(path, { throwIfNoEntry: false })?.isDirectory()))
     return false;
-  const isPlain = (path: string): boolean => lstatSync(path).isDirectory() || lstatSync(path).isFile();
-  cpSync(from, to, { recursive: true, mode: constants.COPYFILE_FICLONE, filter: isPlain });
+  const isFileOrDirectory = (path: string): boolean =>
+    lstatSync(path).isDirectory() || lstatSync(path).isFile();
+  cpSync(from, to, { recursive: true, mode: constants.COPYFILE_FICLONE, filter: isFileOrDirectory });
   const repro = isPath(target) ? readStoredRepro(to) : undefined;
   // A repro names its target by a path relative to itself, so the copy needs a new path.
   if (repro !== undefined) {

@@ -107,25 +107,26 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   // In a search that keeps going, a run depends on the findings before it, so its seed alone does not repeat it.
   const only =
     keepGoing && selection.only ? new Map([...selection.only].map(([name]) => [name, []])) : selection.only;
-  const chosen = await choose(candidates, { ...selection, only }, seeds.seed);
+  const chosen = await selectEntries(candidates, { ...selection, only }, seeds.seed);
   if (chosen.length === 0) throw new UsageError(explainEmptySelection(candidates, profile));
   const work = chosen.map(({ entry }) => estimateWork(entry, durations));
   const shares = sharesOf(work, shard);
-  const entries = chosen.map(({ entry }, place) => ({
+  const entries = chosen.map(({ entry }, index) => ({
     ...(keepGoing ? goPastFailures(entry) : entry),
     name: entry.about.name,
     kind: entry.about.kind,
-    share: shares[place],
-    runMs: work[place].together === undefined ? work[place].costMs : entry.runMs,
+    share: shares[index],
+    runMs: work[index].together === undefined ? work[index].costMs : entry.runMs,
     isExclusive: isExclusive(entry),
   }));
   const rules = { oldFailures: settings.oldFailures ?? 'block', known: matchKnownFailures(source, entries) };
   const warnings = checkKnownFaults(source, entries[0]);
   const mayBeOld = selection.hasBase === true && rules.oldFailures === 'report';
   return {
-    entries: entries.map((entry, place) => withKnown(entry, place, rules.known, mayBeOld)),
+    entries: entries.map((entry, index) => withKnown(entry, index, rules.known, mayBeOld)),
     header: {
       shard,
+      // `merge` combines only shards whose digests are equal.
       plan: digest([
         version(),
         rules,
@@ -162,7 +163,8 @@ function requireRegressionsFolder(source: SuiteSource): void {
   if (source.file === undefined || existsSync(directory)) return;
   let missing = directory;
   while (!existsSync(dirname(missing))) missing = dirname(missing);
-  const [parent, name] = [dirname(missing), basename(missing)];
+  const parent = dirname(missing);
+  const name = basename(missing);
   const similar = filesIn(parent).flatMap((entry) =>
     entry.isDirectory() && didYouMean(name, [entry.name]) !== '' ? entry.name : [],
   );
@@ -176,21 +178,21 @@ function requireRegressionsFolder(source: SuiteSource): void {
 }
 
 function listTests({ config, home, place }: SuiteSource, profile: string, { scale }: Profile): Candidate[] {
-  const places = new Map<string, number>();
+  const indexByName = new Map<string, number>();
   return config.tests.flatMap((test, index) => {
     if (test.profiles?.includes(profile) === false) return [];
     const at: Place = (path) => place(['tests', index, ...path]);
     return entriesOf(test, scale).map((entry) => {
       const { name, target, schedule = '', runs } = entry;
-      if (places.has(name))
+      if (indexByName.has(name))
         throw new UsageError(
-          `${at([])}: "${name}" is in tests[${String(places.get(name))}] already; remove one, or give it a name`,
+          `${at([])}: "${name}" is in tests[${String(indexByName.get(name))}] already; remove one, or give it a name`,
         );
       if (runs > LIMITS.runs.most)
         throw new UsageError(
           `${at(['runs'])}: runs multiplied by scale exceeds ${LIMITS.runs.most}; lower the scale`,
         );
-      places.set(name, index);
+      indexByName.set(name, index);
       const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
       const plan: Candidate['plan'] = (suiteSeed, { count }) =>
         planByKind({ entry, test, home, suiteSeed, shards: count }).then(
@@ -204,7 +206,7 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
   });
 }
 
-async function choose(
+async function selectEntries(
   candidates: readonly Candidate[],
   { grep, runtime, only, shard }: Selection,
   seed: string,
@@ -217,25 +219,28 @@ async function choose(
     // All parts of an exhaustive search are repeated, because a change may move a pair into another part.
     const repeatsSeeds = entry.about.kind === 'test' && !findRunTraits(entry.about).isExhaustive;
     const seeds = repeatsSeeds ? (only?.get(name) ?? []) : [];
-    // A repetition of some seeds can show only the faults of those seeds.
-    const planned = seeds.map((one) => entry.createScenario && plannedFaults(entry.createScenario(one)));
-    const requires = entry.about.requires.filter((one) =>
-      planned.some((faults) => faults?.has(one) !== false),
-    );
-    const again: Partial<PlannedEntry> = {
-      runs: seeds.length,
-      isRepeat: true,
-      seedAt: (run: number) => seeds[run],
-      about: {
-        ...entry.about,
-        requires,
-        required: undefined,
-        minRuns: undefined,
-      },
-    };
-    chosen.push({ entry: seeds.length === 0 ? entry : { ...entry, ...again }, content });
+    chosen.push({ entry: seeds.length === 0 ? entry : restrictToSeeds(entry, seeds), content });
   }
   return chosen;
+}
+
+/** A few seeds cannot meet the requirements of the whole entry, so only the faults that they plan stay required. */
+function restrictToSeeds(entry: PlannedEntry, seeds: readonly string[]): PlannedEntry {
+  const faultsBySeed = seeds.map((seed) => entry.createScenario && plannedFaults(entry.createScenario(seed)));
+  const mayBeMet = (requirement: string): boolean =>
+    faultsBySeed.some((faults) => faults === undefined || faults.has(requirement));
+  return {
+    ...entry,
+    runs: seeds.length,
+    isRepeat: true,
+    seedAt: (run) => seeds[run],
+    about: {
+      ...entry.about,
+      requires: entry.about.requires.filter(mayBeMet),
+      required: undefined,
+      minRuns: undefined,
+    },
+  };
 }
 
 function explainEmptySelection(candidates: readonly Candidate[], profile: string): string {
@@ -270,9 +275,8 @@ function loadDurations(
 ): ReadonlyMap<string, number> {
   if (durations !== undefined) return readDurations(durations);
   const path = fromHere(resolve(home, config.durations ?? DURATIONS));
-  return config.durations !== undefined || (file !== undefined && existsSync(path))
-    ? readDurations(path)
-    : new Map();
+  const hasDefaultFile = file !== undefined && existsSync(path);
+  return config.durations !== undefined || hasDefaultFile ? readDurations(path) : new Map();
 }
 
 function isExclusive({ about }: PlannedEntry): boolean {
@@ -286,12 +290,11 @@ function isExclusive({ about }: PlannedEntry): boolean {
 function estimateWork(entry: PlannedEntry, durations: ReadonlyMap<string, number>): Work {
   const { runs, runMs, about } = entry;
   const measured = durations.get(about.name);
-  const together = isExclusive(entry)
-    ? 'running'
-    : about.kind === 'caught'
-      ? `caught ${about.name}`
-      : undefined;
-  if (about.kind === 'caught')
-    return { runs, costMs: measured ?? runMs * Math.min(runs, RUNS_TO_CATCH), together };
+  const together = isExclusive(entry) ? 'running' : undefined;
+  if (about.kind === 'caught') {
+    const costMs = measured ?? runMs * Math.min(runs, RUNS_TO_CATCH);
+    return { runs, costMs, together: together ?? `caught ${about.name}` };
+  }
+  // The cost is that of one run, unless the runs must stay together.
   return { runs, costMs: (measured ?? runMs) * (together === undefined ? 1 : runs), together };
 }

@@ -15,6 +15,8 @@ import { plural, printable } from '../../base/words.ts';
 import { createRun } from '../../run/new-run.ts';
 import { commandFor, leadOf } from '../../findings/gate/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
+import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
 import { createSplitter } from '../../findings/gate/split-runs.ts';
 import { formatDuration } from '../../base/time.ts';
@@ -29,8 +31,8 @@ import type { SuitePlan } from './plan.ts';
 import { writeReplay } from '../../repro/tasks/suite-entry.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
-/** The budget is spent by then, so only this many of an entry's remaining runs are asked for their faults. */
-const LEFT_RUNS_MAX = 500;
+/** Listing the faults of runs that did not fit takes time beyond the budget, so it covers only this many per entry. */
+const UNRUN_SEEDS_MAX = 500;
 
 /**
  * One pool for all targets, and one for the runs that count coverage, because counting slows a process down. A pool
@@ -72,6 +74,12 @@ export function runShard(plan: SuitePlan, context: ShardContext): Promise<Journa
   return new ShardRun(plan, { ...context, store: resolve(context.store) }).run();
 }
 
+interface SimulatedFailure extends Pick<FirstFailure, 'entryIndex' | 'scenario' | 'failure'> {
+  readonly seed: string;
+  /** Whether the triage has removed faults from the seed's scenario. */
+  readonly hasAvoidedFaults: boolean;
+}
+
 class ShardRun {
   readonly #plan: SuitePlan;
   readonly #context: ShardContext;
@@ -79,21 +87,21 @@ class ShardRun {
   readonly #queue: RunQueue;
   readonly #begun = performance.now();
   /** The first failure for each entry and kind of failure. */
-  readonly #firsts = new Map<string, FirstFailure>();
+  readonly #firstFailures = new Map<string, FirstFailure>();
   /** By the index of the entry. */
   readonly #triages = new Map<number, Triage>();
   readonly #announced = new Set<string>();
-  readonly #inTurn = oneAtATime();
-  readonly #underWay = new Set<QueuedRun>();
-  #failed = 0;
+  readonly #oneAtATime = oneAtATime();
+  readonly #inProgress = new Set<QueuedRun>();
+  #failedRunCount = 0;
 
   constructor(plan: SuitePlan, context: ShardContext) {
     this.#plan = plan;
     this.#context = context;
     this.#journal = new JournalWriter(context.store, plan.header);
     this.#queue = new RunQueue(plan.entries, plan.header.seed);
-    for (const [place, { isTriaged, testbed }] of plan.entries.entries())
-      if (isTriaged === true) this.#triages.set(place, new Triage({ families: testbed.families }));
+    for (const [entryIndex, { isTriaged, testbed }] of plan.entries.entries())
+      if (isTriaged === true) this.#triages.set(entryIndex, new Triage({ families: testbed.families }));
   }
 
   async run(): Promise<Journal> {
@@ -102,31 +110,31 @@ class ShardRun {
     const stop = (): void => void simulators.close();
     watch.signal.addEventListener('abort', stop);
     try {
-      const entries = plural(
-        this.#plan.entries.filter(({ share }) => share.count > 0).length,
-        'entry',
-        'entries',
-      );
-      this.#say(
-        `running ${entries}, ${simulators.jobs} at a time, with seed ${this.#plan.header.seed}`,
-        'routine',
-      );
+      const entryCount = this.#plan.entries.filter(({ share }) => share.count > 0).length;
+      const entries = plural(entryCount, 'entry', 'entries');
+      const { seed } = this.#plan.header;
+      this.#say(`running ${entries}, ${simulators.jobs} at a time, with seed ${seed}`, 'routine');
       await this.#prepareSimulators();
-      await Promise.all(Array.from({ length: simulators.jobs }, () => this.#work()));
+      await Promise.all(Array.from({ length: simulators.jobs }, () => this.#runWorker()));
       watch.observer.end();
-      // A triage has better examples, but sets known failures aside.
-      const firsts = [...this.#firsts.values()].filter(
+      // The triage of an entry stores its own examples, except for known failures, which it ignores.
+      const firstFailures = [...this.#firstFailures.values()].filter(
         ({ entry, lead }) => !entry.isTriaged || lead.status === 'known',
       );
-      await followUpFirstFailures(firsts, this.#journal, ({ modules }) => simulators.get(modules), watch);
-      for (const [place, triage] of this.#triages) {
-        const entry = this.#plan.entries[place];
+      await followUpFirstFailures(
+        firstFailures,
+        this.#journal,
+        ({ modules }) => simulators.get(modules),
+        watch,
+      );
+      for (const [entryIndex, triage] of this.#triages) {
+        const entry = this.#plan.entries[entryIndex];
         const evaluator = simulators.get(entry.testbed.modules);
-        await journalFindings(triage, place, entry, this.#journal, { evaluator, watch });
+        await journalFindings(triage, entryIndex, entry, this.#journal, { evaluator, watch });
       }
       if (base !== undefined)
         await tryOnBase(base, this.#plan, this.#journal, { jobs: simulators.jobs, watch });
-      if (!watch.signal.aborted) this.#journal.close(this.#queue.left, this.#listLeftFaults());
+      if (!watch.signal.aborted) this.#journal.close(this.#queue.left, this.#listUnrunFaults());
       return this.#journal;
     } finally {
       watch.signal.removeEventListener('abort', stop);
@@ -135,12 +143,12 @@ class ShardRun {
   }
 
   /** For each entry, the faults of the runs that did not fit into the budget. */
-  #listLeftFaults(): string[][] {
-    return this.#queue.left.map((left, place) => {
-      const { share, seedAt, listFaults } = this.#plan.entries[place];
+  #listUnrunFaults(): string[][] {
+    return this.#queue.left.map((left, entryIndex) => {
+      const { share, seedAt, listFaults } = this.#plan.entries[entryIndex];
       const first = share.first + share.count - left;
-      const seeds = Array.from({ length: Math.min(left, LEFT_RUNS_MAX) }, (_, at) => seedAt(first + at));
-      // A seed whose faults cannot be planned must not cost the journal its end.
+      const seeds = Array.from({ length: Math.min(left, UNRUN_SEEDS_MAX) }, (_, at) => seedAt(first + at));
+      // An error here must not keep the journal from being closed.
       return [...new Set(seeds.flatMap((seed) => attempt(() => listFaults?.(seed)) ?? []))];
     });
   }
@@ -150,31 +158,24 @@ class ShardRun {
     return (this.#plan.header.budgetMs ?? Infinity) - (performance.now() - this.#begun);
   }
 
-  async #work(): Promise<void> {
-    for (
-      let queued = this.#queue.take(this.#leftMs);
-      queued !== undefined;
-      queued = this.#queue.take(this.#leftMs)
-    ) {
+  async #runWorker(): Promise<void> {
+    for (;;) {
+      const queued = this.#queue.take(this.#leftMs);
+      if (queued === undefined) return;
       const begun = performance.now();
       const seed = this.#plan.entries[queued.entry].seedAt(queued.run);
-      this.#underWay.add(queued);
-      const facts = await this.#make(queued, seed).catch((error: unknown) =>
+      this.#inProgress.add(queued);
+      const facts = await this.#performRun(queued, seed).catch((error: unknown) =>
         troubleFacts(error instanceof UsageError ? 'usage' : 'harness', messageOf(error)),
       );
-      this.#underWay.delete(queued);
+      this.#inProgress.delete(queued);
       // An interrupted run counts only if it has failed.
       if (this.#context.watch.signal.aborted && facts.valid === 'unknown') return;
-      const line = {
-        line: 'run',
-        ...queued,
-        seed,
-        ms: Math.round(performance.now() - begun),
-        ...facts,
-      } as const;
+      const ms = Math.round(performance.now() - begun);
+      const line = { line: 'run', ...queued, seed, ms, ...facts } as const;
       this.#journal.add(line);
       this.#announce(line);
-      this.#queue.end(queued, line.ms, this.#isLast(line));
+      this.#queue.end(queued, line.ms, this.#endsEntry(line));
       await this.#investigate(queued.entry);
     }
   }
@@ -189,60 +190,86 @@ class ShardRun {
   }
 
   /** Reruns the entry's new failures with fewer faults. One that cannot be rerun keeps the faults of its runs. */
-  async #investigate(place: number): Promise<void> {
-    const triage = this.#triages.get(place);
+  async #investigate(entryIndex: number): Promise<void> {
+    const triage = this.#triages.get(entryIndex);
     const rerun: Rerun = async (scenario) => {
-      const evaluator = this.#context.simulators.get(this.#plan.entries[place].testbed.modules);
+      const evaluator = this.#context.simulators.get(this.#plan.entries[entryIndex].testbed.modules);
       return this.#leftMs > 0 ? evaluator.evaluate(scenario).catch(() => undefined) : undefined;
     };
-    while (this.#leftMs > 0 && (await triage?.investigate(rerun)) === true);
+    while (triage !== undefined && this.#leftMs > 0) {
+      const didRerun = await triage.investigate(rerun);
+      if (!didRerun) return;
+    }
   }
 
-  async #make({ entry: place }: QueuedRun, seed: string): Promise<RunFacts> {
-    const { store, simulators, watch } = this.#context;
-    const entry = this.#plan.entries[place];
-    const { about, known } = entry;
-    const triage = this.#triages.get(place);
+  async #performRun({ entry: entryIndex }: QueuedRun, seed: string): Promise<RunFacts> {
+    const entry = this.#plan.entries[entryIndex];
+    const triage = this.#triages.get(entryIndex);
     const drawn = entry.createScenario?.(seed);
     const scenario = drawn && (triage?.avoidKnownTriggers(drawn) ?? drawn);
-    if (scenario === undefined || !isSimulator(about.runtime)) {
-      const runKind = scenario && findRunKind(scenario);
-      const listWords = (): string[] =>
+    if (scenario === undefined || !isSimulator(entry.about.runtime))
+      return this.#launchRun(entry, seed, scenario);
+    const evaluator = this.#context.simulators.get(
+      entry.testbed.modules,
+      entry.extras?.counted !== undefined,
+    );
+    const outcome = await evaluator.evaluate(scenario, entry.extras);
+    triage?.add(scenario, outcome);
+    const facts = simulatedFacts(entry.about, scenario, outcome);
+    const { failure } = outcome;
+    if (failure === undefined) return facts;
+    return this.#saveFailure(
+      { entryIndex, seed, scenario, failure, hasAvoidedFaults: scenario !== drawn },
+      facts,
+    );
+  }
+
+  async #launchRun(entry: PlannedEntry, seed: string, scenario: Scenario | undefined): Promise<RunFacts> {
+    const { store, watch } = this.#context;
+    const { about, known } = entry;
+    const runKind = scenario && findRunKind(scenario);
+    // The arguments include the time that is left, so they are made only when the run starts.
+    const start = (): ReturnType<typeof launch> => {
+      const words =
         scenario !== undefined && about.kind === 'regression'
           ? writeReplay(runKind?.limitTime?.(scenario, this.#leftMs) ?? scenario, about, join(store, 'gate'))
           : entry.words(seed, this.#leftMs);
-      const start = (): ReturnType<typeof launch> =>
-        launch(listWords(), { store, known, signal: watch.signal });
-      const launched = await (scenario && runKind?.needsTurns?.(scenario) ? this.#inTurn(start) : start());
-      const facts = launchedFacts(about, launched, store);
-      const hasFailed = launched.run?.results.valid === false;
-      if (!hasFailed) return facts;
-      // The run has failed even if its details cannot be read. No known failure may then excuse it.
-      const details = await runKind
-        ?.readFailure?.(launched.run.directory)
-        .catch((error: unknown) => ({ doubt: `its findings could not be read: ${messageOf(error)}` }));
-      return { ...facts, ...details };
-    }
-    const evaluator = simulators.get(entry.testbed.modules, entry.extras?.counted !== undefined);
-    const outcome = await evaluator.evaluate(scenario, entry.extras);
-    triage?.add(scenario, outcome);
-    const facts = simulatedFacts(about, scenario, outcome);
-    const { failure } = outcome;
-    const lead = leadOf(this.#plan.header, { entry: place, ...facts });
-    // The replay of a regression is its best example, even if a neighbour has ended first.
-    const key = `${place} ${lead.failure} ${String(seed === about.kept?.seed)}`;
-    if (failure === undefined) return facts;
-    const isFirst = entry.kind !== 'caught' && !this.#firsts.has(key);
-    // The entry's command avoids no faults, and its run ends at the first failure.
-    const isSteered = scenario !== drawn || (entry.isTriaged === true && scenario.known !== undefined);
-    const mayEndEarlier =
-      scenario.known !== undefined && lead.status !== 'known' && facts.failures?.length !== 1;
-    if (!isFirst && !isSteered && !mayEndEarlier && commandFor(about, seed) !== undefined) return facts;
+      return launch(words, { store, known, signal: watch.signal });
+    };
+    const mustRunAlone = scenario !== undefined && runKind?.mustRunOneAtATime?.(scenario) === true;
+    const launched = await (mustRunAlone ? this.#oneAtATime(start) : start());
+    const facts = launchedFacts(about, launched, store);
+    if (launched.run?.results.valid !== false) return facts;
+    // The run has failed even if its details cannot be read. It then cannot match a known failure.
+    const details = await runKind
+      ?.readFailure?.(launched.run.directory)
+      .catch((error: unknown) => ({ doubt: `its findings could not be read: ${messageOf(error)}` }));
+    return { ...facts, ...details };
+  }
+
+  /** Writes a repro for the first failure of each kind, and for any failure that the entry's command may not repeat. */
+  #saveFailure(
+    { entryIndex, seed, scenario, failure, hasAvoidedFaults }: SimulatedFailure,
+    facts: RunFacts,
+  ): RunFacts {
+    const { store } = this.#context;
+    const entry = this.#plan.entries[entryIndex];
+    const { about } = entry;
+    const lead = leadOf(this.#plan.header, { entry: entryIndex, ...facts });
+    // A regression's own seed is its best example, so it counts as a first failure even after a similar run has failed.
+    const key = `${entryIndex} ${lead.failure} ${String(seed === about.kept?.seed)}`;
+    const isFirst = entry.kind !== 'caught' && !this.#firstFailures.has(key);
+    // The entry's command injects all faults of the seed, and stops at the first failure, even at a known one.
+    const followsKnownFailure = lead.status !== 'known' && facts.failures?.length !== 1;
+    const mayStopEarlier = scenario.known !== undefined && (entry.isTriaged === true || followsKnownFailure);
+    const isRepeatedByCommand = !hasAvoidedFaults && !mayStopEarlier && commandFor(about, seed) !== undefined;
+    if (!isFirst && isRepeatedByCommand) return facts;
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
       const run = isFirst ? createRun(store, about.targetName, seed) : undefined;
       const directory = storeRepro(store, about, { scenario, failure }, run?.directory);
-      if (run !== undefined) this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
+      if (run !== undefined)
+        this.#firstFailures.set(key, { entryIndex, entry, scenario, failure, run, lead });
       return { ...facts, directory };
     } catch (error) {
       this.#say(`could not save the failed run: ${messageOf(error)}`);
@@ -254,7 +281,7 @@ class ShardRun {
    * Whether the entry stops after this run. It stops if it cannot be run, if its variant was caught, or at a failure
    * under `failFast`. With a base it ignores `failFast`: the failure may be old, and a new one may follow.
    */
-  #isLast(line: RunLine): boolean {
+  #endsEntry(line: RunLine): boolean {
     if (line.trouble !== undefined) return true;
     if (line.valid !== false) return false;
     const { kind, failFast = false } = this.#plan.entries[line.entry];
@@ -271,7 +298,7 @@ class ShardRun {
       if (line.trouble !== undefined) this.#say(`${name}: could not be run`);
       return;
     }
-    if (leadOf(this.#plan.header, line).status === 'failed') this.#failed++;
+    if (leadOf(this.#plan.header, line).status === 'failed') this.#failedRunCount++;
     for (const run of createSplitter()(line)) {
       const { failure, status } = leadOf(this.#plan.header, run);
       const words = printable(`${name}: ${status}: ${failure}`);
@@ -283,16 +310,16 @@ class ShardRun {
   #say(line: string, kind?: 'routine'): void {
     const { observer } = this.#context.watch;
     observer.phase(line, kind);
-    observer.watch((columns) => this.#liveLine().slice(0, columns));
+    observer.watch((columns) => this.#formatLiveLine().slice(0, columns));
   }
 
-  #liveLine(): string {
+  #formatLiveLine(): string {
     const { entries } = this.#plan;
     const done = this.#journal.lines.length;
     const left = this.#queue.left.filter((_, at) => entries[at].kind !== 'caught');
-    const all = left.reduce((sum, runs) => sum + runs, done + this.#underWay.size);
+    const total = left.reduce((sum, runs) => sum + runs, done + this.#inProgress.size);
     const time = Number.isFinite(this.#leftMs) ? `, ${formatDuration(Math.max(0, this.#leftMs))} left` : '';
-    const names = new Set([...this.#underWay].map(({ entry }) => entries[entry].name));
-    return `${done} of ${plural(all, 'run')}, ${this.#failed} failed${time}: ${[...names].join('; ')}`;
+    const names = new Set([...this.#inProgress].map(({ entry }) => entries[entry].name));
+    return `${done} of ${plural(total, 'run')}, ${this.#failedRunCount} failed${time}: ${[...names].join('; ')}`;
   }
 }

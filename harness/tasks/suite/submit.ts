@@ -23,7 +23,7 @@ import { runJob } from './kubernetes/job.ts';
 import { readPodTemplate } from './kubernetes/manifest.ts';
 
 /** What the submitter does in the namespace. */
-const RIGHTS = [
+const REQUIRED_PERMISSIONS = [
   'get pods/log',
   'create jobs.batch',
   'list jobs.batch',
@@ -62,7 +62,7 @@ export async function submitSuite(
   clearVerdict(store);
   observer.phase(`checking the namespace ${kubectl.namespace} of ${kubectl.context}`);
   await kubectl.requireContext();
-  await kubectl.requireRights(RIGHTS);
+  await kubectl.requireRights(REQUIRED_PERMISSIONS);
   kubectl.detach();
   const name = `splitbrain-${randomBytes(5).toString('hex')}`;
   const defaultMs =
@@ -73,7 +73,7 @@ export async function submitSuite(
     ...settings,
     kubectl,
     name,
-    suite: [...sharedFlags(options), `--seed=${header.seed}`, config],
+    suite: [...listSharedFlags(options), `--seed=${header.seed}`, config],
     deadlineMs: deadlineMs ?? settings.startTimeoutMs + defaultMs,
     // The directory is hidden, so that the store's pages and lists skip it.
     directory: join(store, `.${name}`),
@@ -83,8 +83,13 @@ export async function submitSuite(
   return withWatch({ json: options.json, interruption }, async (watch) => {
     const { problems, notes } = await runJob(job, watch.observer, watch.signal);
     const expected = { plan: header.plan, ...(header.checkout && { commit: header.checkout.commit }) };
-    const all = { problems, notes: [...notes, ...listDoubts(header)] };
-    const verdict = await mergeShards([job.directory], { out: store, ...expected, ...all });
+    const allNotes = [...notes, ...listUnverifiedNotes(header)];
+    const verdict = await mergeShards([job.directory], {
+      out: store,
+      ...expected,
+      problems,
+      notes: allNotes,
+    });
     rmSync(job.directory, { recursive: true, force: true });
     return verdict;
   });
@@ -132,7 +137,7 @@ function parseJobSettings(options: SubmitOptions) {
   };
 }
 
-function sharedFlags(options: SuiteOptions): string[] {
+function listSharedFlags(options: SuiteOptions): string[] {
   return (['profile', 'grep', 'runtime', 'budget', 'jobs'] as const).flatMap((name) =>
     options[name] === undefined ? [] : `--${name}=${options[name]}`,
   );
@@ -159,17 +164,17 @@ function refuseContainers({ entries }: SuitePlan): void {
 type Origin = Partial<Pick<Header, 'plan' | 'checkout'>>;
 
 /** The digest does not cover the modules that a target imports. So an image must also name its commit. */
-function whyForeign(own: Origin, { plan, checkout }: Origin, image: string): string | undefined {
-  const again = 'Rebuild the image from this commit, with a new tag';
-  if (own.checkout !== undefined && checkout === undefined)
+function whyForeign(local: Origin, { plan, checkout }: Origin, image: string): string | undefined {
+  const remedy = 'Rebuild the image from this commit, with a new tag';
+  if (local.checkout !== undefined && checkout === undefined)
     return `the image ${image} does not say which commit it has. Set SPLITBRAIN_COMMIT in it`;
-  if (own.checkout !== undefined && checkout?.commit !== own.checkout.commit)
-    return `the image ${image} has ${commitWords(checkout)}, and this is ${commitWords(own.checkout)}. ${again}`;
-  if (plan === own.plan) return undefined;
-  return `the image ${image} differs from this directory in configuration, targets or splitbrain. ${again}`;
+  if (local.checkout !== undefined && checkout?.commit !== local.checkout.commit)
+    return `the image ${image} has ${commitWords(checkout)}, and this is ${commitWords(local.checkout)}. ${remedy}`;
+  if (plan === local.plan) return undefined;
+  return `the image ${image} differs from this directory in configuration, targets or splitbrain. ${remedy}`;
 }
 
-function listDoubts({ checkout }: Origin): string[] {
+function listUnverifiedNotes({ checkout }: Origin): string[] {
   const unchecked = 'Only the configuration and the files of the targets were compared with the image.';
   if (checkout === undefined) return [`This directory has no commit. ${unchecked}`];
   return checkout.dirty ? [`This directory has changes that are not committed. ${unchecked}`] : [];

@@ -18,7 +18,7 @@ import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
 import { GATE_FILE } from '../pages/stored-suites.ts';
-import { PAGE_FILES, requireSigned, createProgressPrinter, writePage } from '../pages/suite-page.ts';
+import { PAGE_FILES, assertNotUserFiles, createProgressPrinter, writePage } from '../pages/suite-page.ts';
 import { LCOV, writeCoverage } from '../common/coverage-files.ts';
 import type { Selection } from './plan.ts';
 
@@ -28,11 +28,12 @@ const FILES = { junit: 'junit.xml', gate: GATE_FILE, durations: 'durations.json'
  * Removes the verdict of an earlier suite, which a suite that is killed would otherwise leave behind as its own. Throws
  * a UsageError rather than overwrite a file of the user.
  *
- * @param isRepeat `gate.json` stays, because it is red and says what to repeat
+ * @param isRepeat `gate.json` stays, because `--last-failed` reads it, and it does not show a pass
  */
 export function clearVerdict(store: string, isRepeat = false): void {
   const names = [...PAGE_FILES, FILES.junit, FILES.gate];
-  requireSigned(store, names);
+  assertNotUserFiles(store, names);
+  // This file has no signature. Reading it throws unless it has splitbrain's format.
   if (existsSync(join(store, FILES.durations))) readDurations(join(store, FILES.durations));
   for (const name of names) if (!isRepeat || name !== FILES.gate) rmSync(join(store, name), { force: true });
 }
@@ -52,16 +53,18 @@ export async function writeVerdict(
   const catalogue = new Catalogue(store);
   const progress = createProgressPrinter();
   const judgement = judgeJournals(joined, store, expected);
-  const judged = await catalogue.tellGate(judgement.gate, progress);
+  const judged = await catalogue.describeGateFindings(judgement.gate, progress);
   const header = joined.own.at(-1)?.header;
   const runs = joined.runs.map(({ run }) => run);
   const files = header === undefined ? [] : coverageOf(header, runs);
   const coverage = files.length === 0 ? undefined : writeCoverage(files, join(store, LCOV));
-  const where =
+  const coveragePaths =
     coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;
-  const reached =
-    coverage === undefined ? [] : [`Code coverage: the runs reached ${sharesWords(coverage)}${where}.`];
-  const gate = hideInTexts({ ...judged, notes: [...reached, ...judged.notes] });
+  const coverageNotes =
+    coverage === undefined
+      ? []
+      : [`Code coverage: the runs reached ${sharesWords(coverage)}${coveragePaths}.`];
+  const gate = hideInTexts({ ...judged, notes: [...coverageNotes, ...judged.notes] });
   const journals = joined.own.map((journal) => journal.header.id);
   const data = { madeBy: SIGNATURE, ...gate, coverage, journals, shard: expected.shard };
   try {
@@ -81,13 +84,13 @@ function measureDurations({ entries }: Gate, { own }: Joined): Record<string, nu
   const kinds = new Map(own.at(0)?.header.entries.map(({ name, kind }) => [name, kind]));
   const measured = entries.flatMap(({ name, ms, runs: { passed, failed, unknown } }) => {
     if (passed + failed === 0) return [];
-    const each = kinds.get(name) === 'caught' ? ms : ms / (passed + failed + unknown);
-    return [[name, Math.max(1, Math.round(each))] as const];
+    const durationMs = kinds.get(name) === 'caught' ? ms : ms / (passed + failed + unknown);
+    return [[name, Math.max(1, Math.round(durationMs))] as const];
   });
   return Object.fromEntries(measured.sort(([left], [right]) => left.localeCompare(right, 'en')));
 }
 
-const lastShape = z.object({
+const lastGateShape = z.object({
   profile: z.string().optional(),
   seeds: z.array(z.string()),
   entries: z.array(
@@ -99,18 +102,19 @@ const lastShape = z.object({
   ),
 });
 
-/** The red entries of the last suite in this store. Throws a UsageError if there are none. */
+/** The entries that did not pass in the last suite in this store. Throws a UsageError if there are none. */
 export function readLastFailed(store: string): Pick<Selection, 'only' | 'seed' | 'profile'> {
   const file = join(store, FILES.gate);
-  const last = existsSync(file) ? lastShape.safeParse(readJson(file)).data : undefined;
+  const last = existsSync(file) ? lastGateShape.safeParse(readJson(file)).data : undefined;
   if (last === undefined)
     throw new UsageError(
       `--last-failed: ${file} has no suite results; run the suite first, or pass its results directory with --out`,
     );
-  const red = last.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true);
-  if (red.length === 0) throw new UsageError(`--last-failed: no entry in ${file} failed; remove the option`);
+  const notPassed = last.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true);
+  if (notPassed.length === 0)
+    throw new UsageError(`--last-failed: no entry in ${file} failed; remove the option`);
   return {
-    only: new Map(red.map(({ name, seeds }) => [name, seeds])),
+    only: new Map(notPassed.map(({ name, seeds }) => [name, seeds])),
     seed: last.seeds[0],
     profile: last.profile,
   };

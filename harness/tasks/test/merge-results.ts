@@ -1,6 +1,6 @@
 /**
- * Adds up the runs of a test whose claims need separate runs, for one summary. A summary for each run would tick a
- * claim that the next run has yet to test under its other faults, and call a claim not covered that another run tests.
+ * Merges the results of a test whose claims need several runs, so that they get one summary. Separate summaries would
+ * be misleading: each run tests a claim under only some of its faults.
  */
 import { sum } from '../../base/collections.ts';
 import { summarize } from '../../run/checks/summary.ts';
@@ -9,7 +9,7 @@ import type { OutcomeCounts } from '../../history/operation.ts';
 import { type ClaimResult, type RunResults, type TestPlan, decides } from '../../store/results.ts';
 import { claimWords } from '../../../reports/words.ts';
 
-/** No run may have failed. The first run gives the verdict and its reason, so it must be unknown if any run is. */
+/** No run may have failed. The first run provides the verdict, so if any run is unknown, the caller puts it first. */
 export function mergeResults(plan: TestPlan, runs: readonly RunResults[]): RunResults {
   const [first, ...others] = runs;
   const decidingChecks = runs.flatMap(({ checks, claims }) =>
@@ -38,8 +38,8 @@ export function mergeResults(plan: TestPlan, runs: readonly RunResults[]): RunRe
 function mergeClaims(results: readonly ClaimResult[]): ClaimResult {
   const deciding = results.filter((claim) => claimWords(claim).decides);
   const valid = worst(deciding.map((claim) => claim.valid));
-  const telling = deciding.find((claim) => claim.valid === valid);
-  if (telling === undefined) return results.find(({ claimed }) => claimed === 'yes') ?? results[0];
+  const worstClaim = deciding.find((claim) => claim.valid === valid);
+  if (worstClaim === undefined) return results.find(({ claimed }) => claimed === 'yes') ?? results[0];
   const under = [...new Set(deciding.flatMap((claim) => claim.under ?? []))].sort();
-  return valid === true ? { ...telling, under } : telling;
+  return valid === true ? { ...worstClaim, under } : worstClaim;
 }

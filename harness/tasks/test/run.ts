@@ -13,20 +13,22 @@ import type { PlannedTest } from '../../plan/test.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { runAndStore, verifyDeterminism, withEvaluator } from '../common/runs.ts';
-import { GUEST_SHRINK_MS, followUp } from '../failure/follow-up.ts';
+import { GUEST_SHRINK_MS, type ShrinkBudget, followUp } from '../failure/follow-up.ts';
 import { writeSuite } from '../pages/suite-page.ts';
+
+/** How long to shrink a failure: for the runtime's default time, not at all, or for this many milliseconds. */
+export type ShrinkTime = 'default' | 'off' | number;
 
 interface RunSettings {
   readonly store: string;
-  /** Real time for shrinking a failure. Default: seconds in the simulator, minutes in a guest, otherwise none. */
-  readonly shrinkMs?: number | false | undefined;
+  readonly shrinkTime: ShrinkTime;
 }
 
 interface SeriesSettings extends RunSettings {
   readonly seeds: readonly string[];
-  /** The runs that the user has asked for. Further runs only test further claims, so a failure makes them needless. */
+  /** How many runs the user asked for. Any further seeds cover more claims, and are skipped after a failure. */
   readonly wantedRuns: number;
-  /** Whether the first run that does not pass is the last. */
+  /** Whether to stop after the first run that does not pass. */
   readonly failFast: boolean;
   readonly onRun: (run: WrittenRun) => void;
 }
@@ -39,10 +41,12 @@ export interface Series {
   error?: HarnessError | UsageError;
 }
 
-/** The shrinking that nobody has asked for. Each process has to warm up, so more of them gain little in this time. */
-const QUICK = { budgetMs: 4000, limitMs: 4300, jobs: 4 };
-/** The first run of an application would use up half of that. */
-const QUICK_COSTLY = { budgetMs: 15_000, limitMs: 20_000 };
+/** Default shrinking in the simulator is short, because the user is waiting for the verdict. */
+const DEFAULT_SHRINKING = { budgetMs: 4000, limitMs: 4300 };
+/** An application takes about two seconds to load in a new process, so it gets a longer default. */
+const DEFAULT_SHRINKING_OF_SLOW_TARGETS = { budgetMs: 15_000, limitMs: 20_000 };
+/** Each process must load the target first, so within the default time more processes gain little. */
+const DEFAULT_SHRINK_JOBS_MAX = 4;
 
 export async function runSeries(test: PlannedTest, settings: SeriesSettings, watch: Watch): Promise<Series> {
   const { seeds, store } = settings;
@@ -50,17 +54,19 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
   const series: Series = { verdicts: [], reached: new CoverageTally(), harnessFailed: false };
   try {
     for (const [index, seed] of seeds.entries()) {
-      if (index >= settings.wantedRuns && series.verdicts.includes(false)) break;
+      const hasFailed = series.verdicts.includes(false);
+      if (index >= settings.wantedRuns && hasFailed) break;
       const position = `run ${index + 1} of ${seeds.length}, seed ${seed}`;
-      if ((test.runsMin ?? 1) > 1)
+      const faultsDifferByRun = (test.runsMin ?? 1) > 1;
+      if (faultsDifferByRun)
         observer.phase(`${position}, with the faults ${test.requestFaults(seed).nemesis}`);
       else if (seeds.length > 1) observer.phase(position, 'routine');
       if (test.values.verifyDeterminism)
         await verifyDeterminism(test.createScenario(seed), test.testbed, watch);
       if (signal.aborted) break;
-      // Unless it is asked for, shrinking adds its seconds to the command only once.
-      const shrinkMs = settings.shrinkMs ?? (series.verdicts.includes(false) ? false : undefined);
-      const run = await runOnce(test, seed, { store, shrinkMs }, watch);
+      // By default, only the first failure is shrunk.
+      const shrinkTime = settings.shrinkTime === 'default' && hasFailed ? 'off' : settings.shrinkTime;
+      const run = await runOnce(test, seed, { store, shrinkTime }, watch);
       observer.end();
       settings.onRun(run);
       const { valid, harnessProblems } = run.record.results;
@@ -70,7 +76,7 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
       if (watch.signal.aborted || series.harnessFailed || (settings.failFast && valid !== true)) break;
     }
   } catch (error) {
-    // A mistake that only a later run shows must not take the exit code from an earlier violation.
+    // A UsageError normally sets the exit code. After a violation it is only recorded, so that the exit code is 1.
     const followsViolation = error instanceof UsageError && series.verdicts.includes(false);
     if (!(error instanceof HarnessError || followsViolation)) throw error;
     series.harnessFailed = true;
@@ -91,7 +97,7 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
 export async function runOnce(
   { testbed, runtime, requestFaults, values, createScenario, command, invocation, driver }: PlannedTest,
   seed: string,
-  { store, shrinkMs }: RunSettings,
+  { store, shrinkTime }: RunSettings,
   watch: Watch,
 ): Promise<WrittenRun> {
   const scenario = createScenario(seed);
@@ -101,23 +107,35 @@ export async function runOnce(
   const failure = findDecidingCheck(run.record.results, false);
   if (failure === undefined || watch.signal.aborted || !findRunTraits(scenario).hasClients) return run;
   const stored = { ...run, scenario, failure };
-  const quick = findKind(testbed.target).isSlowToSimulate ? QUICK_COSTLY : QUICK;
-  const budget =
-    shrinkMs === undefined && runtime.simulates
-      ? { ...(runtime.isOpaque ? { budgetMs: GUEST_SHRINK_MS } : quick), isPatient: true }
-      : { budgetMs: shrinkMs || undefined };
-  const context = { testbed, runtime, watch, ...budget };
-  if (!runtime.simulates || shrinkMs === false) return followUp(stored, context);
-  const jobs = Math.min(availableParallelism(), shrinkMs === undefined ? QUICK.jobs : Infinity);
-  // The processes load the target while this one repeats the run.
+  const context = { testbed, runtime, watch, ...chooseShrinkBudget(shrinkTime, { testbed, runtime }) };
+  // Only shrinking in the simulator needs a pool of processes.
+  if (!runtime.simulates || shrinkTime === 'off') return followUp(stored, context);
+  const cores = availableParallelism();
+  const jobs = shrinkTime === 'default' ? Math.min(cores, DEFAULT_SHRINK_JOBS_MAX) : cores;
+  // The pool starts now, so that its processes load the target while this process repeats the run.
   const pool = poolEvaluator(testbed.modules, { jobs });
   return withEvaluator(pool, watch.signal, (evaluator) => followUp(stored, { ...context, evaluator }));
 }
 
-export async function findUnreached(
+/** Without `budgetMs`, the failure is not shrunk. Real clusters are so slow that they shrink only on request. */
+function chooseShrinkBudget(
+  shrinkTime: ShrinkTime,
+  { testbed, runtime }: Pick<PlannedTest, 'testbed' | 'runtime'>,
+): ShrinkBudget {
+  if (typeof shrinkTime === 'number') return shrinkTime > 0 ? { budgetMs: shrinkTime } : {};
+  if (shrinkTime === 'off' || !runtime.simulates) return {};
+  if (runtime.isOpaque) return { budgetMs: GUEST_SHRINK_MS, extendsUnderLoad: true };
+  const { isSlowToSimulate } = findKind(testbed.target);
+  return {
+    ...(isSlowToSimulate ? DEFAULT_SHRINKING_OF_SLOW_TARGETS : DEFAULT_SHRINKING),
+    extendsUnderLoad: true,
+  };
+}
+
+export async function findUnreachedAssertions(
   { testbed, values }: PlannedTest,
   { reached }: Series,
 ): Promise<Assertion[]> {
-  const written = await listSourceAssertions(testbed.target, values.variant);
-  return reached.countAssertions(written).filter(({ runs }) => runs === 0);
+  const declared = await listSourceAssertions(testbed.target, values.variant);
+  return reached.countAssertions(declared).filter(({ runs }) => runs === 0);
 }

@@ -4,7 +4,7 @@ import { parseJson } from '../../base/files/json-file.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { Target } from '../../run/target/target.ts';
 
-/** The target's options for people, with these changes. */
+/** The target's default options for `up`, with these changes. */
 export function parseNodeOptions(target: Target, changes: readonly string[] = []): JsonObject {
   const defaults = { ...target.options, ...target.upOptions };
   const names = Object.keys(defaults);
@@ -22,11 +22,13 @@ export function parseNodeOptions(target: Target, changes: readonly string[] = []
 }
 
 /** The value has the type of the default. A text needs no quotes, and all else is JSON. */
-function parseValue(name: string, text: string, fallback: Json): Json {
-  if (typeof fallback === 'string') return text;
+function parseValue(name: string, text: string, defaultValue: Json): Json {
+  if (typeof defaultValue === 'string') return text;
   const value = parseJson(text, `--option ${name}`, () => text);
-  if (fallback === null || getJsonType(value) === getJsonType(fallback)) return value;
-  throw new UsageError(`--option ${name}: expected a value like ${JSON.stringify(fallback)}, got "${text}"`);
+  if (defaultValue === null || getJsonType(value) === getJsonType(defaultValue)) return value;
+  throw new UsageError(
+    `--option ${name}: expected a value like ${JSON.stringify(defaultValue)}, got "${text}"`,
+  );
 }
 
 function getJsonType(value: Json): string {

@@ -45,8 +45,8 @@ describe('the resources of splitbrain check', () => {
       choosePlacement([{ path, kind: 'history', bytes: 0 }], { timeoutMs: 1000, memoryBytes: 1 }, false);
     const [plain, packed] = [file('plain', 'w'), file('packed', Buffer.from([0x1f, 0x8b]))];
     for (const path of [plain, packed]) truncateSync(path, 4e6);
-    assert.deepEqual(place(plain), { count: 0, isApart: false });
-    for (const path of [packed, '-']) assert.deepEqual(place(path), { count: 1, isApart: true });
+    assert.deepEqual(place(plain), { count: 0, needsOwnProcess: false });
+    for (const path of [packed, '-']) assert.deepEqual(place(path), { count: 1, needsOwnProcess: true });
   });
 
   it('should leave a file unknown if they run out, and suffice for the next', async () => {

@@ -122,7 +122,7 @@ describe('replay --debug', () => {
 
   it('should find each turn by its exact time, also before the test', () => {
     for (const turn of rehearsal.turns) assert.equal(turnAt(`${turn.node}@${turn.time / 1e6}ms`), turn);
-    assert.equal(turnAt('-10s').does, 'starts');
+    assert.equal(turnAt('-10s').description, 'starts');
   });
 
   it('should say why a point is never reached', () => {

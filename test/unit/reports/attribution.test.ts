@@ -166,7 +166,8 @@ describe('what a report attributes', () => {
         const joined = joinAttempts([
           journalWith([runLine(1, { valid: false, failures, directory })], 1, 1, { entries }),
         ]);
-        return (await new Catalogue(store).tellGate(judgeSuite(joined, store))).findings[0].sentence;
+        return (await new Catalogue(store).describeGateFindings(judgeSuite(joined, store))).findings[0]
+          .sentence;
       };
       assert.equal(await tell('crashes'), 'n1 crashed.');
       assert.match(await tell('linearizable'), /^Stale read/);

@@ -63,7 +63,7 @@ describe('the place of a problem', () => {
       { directory, failure: 'own: other' },
       { directory: 'gone' },
     ];
-    const places = (await new Catalogue(store).tellGate({ findings })).findings.map(
+    const places = (await new Catalogue(store).describeGateFindings({ findings })).findings.map(
       (finding) => finding.place,
     );
     rmSync(store, { recursive: true });

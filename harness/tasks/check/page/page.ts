@@ -6,10 +6,9 @@ import { writeRunFile } from '../../../base/files/run-file.ts';
 import type { Json } from '../../../base/json.ts';
 import type { Problem } from '../../../history/checker.ts';
 import type { CheckJob } from '../files.ts';
-import { type Checked, type Shown, getAdjective, getProperty } from '../properties.ts';
+import { type Checked, type PageInput, getAdjective, getProperty } from '../properties.ts';
 
-/** The most operations that a problem gets from a result which has no problems of its own. */
-const CITED_MAX = 12;
+const CITED_OPERATIONS_MAX = 12;
 
 /** Throws a UsageError unless there is one history, and the page would replace nothing but a page. */
 export function assertReportable(file: string, jobs: readonly CheckJob[]): void {
@@ -43,21 +42,21 @@ function isPage(file: string): boolean {
 export async function writePage(
   file: string,
   checked: Checked,
-  { history, isTimed, explain }: Shown,
+  { history, isTimed, explain }: PageInput,
 ): Promise<void> {
   const { renderHistoryPage } = await import('../../../../reports/html/history-page.ts');
   const { path, valid, withheld, examined, notes, result } = checked;
   const description = getProperty(checked).describe(checked, false);
   const summary = withheld ?? description.summary;
-  const own = valid === true || withheld !== undefined ? [] : await explain();
+  const explained = valid === true || withheld !== undefined ? [] : await explain();
   const evidence = description.evidence().join('\n').trim();
-  const general = {
+  const fallbackProblem = {
     title: summary,
     explanation: evidence,
-    operations: [...new Set(listCited(result as Json))].slice(0, CITED_MAX),
+    operations: [...new Set(listCitedInvocations(result as Json))].slice(0, CITED_OPERATIONS_MAX),
   };
-  const problems: readonly Problem[] =
-    own.length > 0 || valid !== false || withheld !== undefined ? own : [general];
+  const needsFallback = valid === false && withheld === undefined && explained.length === 0;
+  const problems: readonly Problem[] = needsFallback ? [fallbackProblem] : explained;
   const verdict = { valid, summary, problems, notes, ...(examined && { examined }) };
   const page = renderHistoryPage({ path, adjective: getAdjective(checked), verdict, history, isTimed });
   try {
@@ -69,11 +68,11 @@ export async function writePage(
   }
 }
 
-/** The invocations that a result cites. The checks of weaker models have their evidence in fields of their own. */
-function* listCited(result: Json): Generator<number, void> {
+/** Searches the whole result, because each weaker model keeps its evidence in fields of its own. */
+function* listCitedInvocations(result: Json): Generator<number, void> {
   if (typeof result !== 'object' || result === null) return;
   for (const [name, value] of Object.entries<Json>(result as Record<string, Json>)) {
     if (name === 'invoked' && typeof value === 'number') yield value;
-    else yield* listCited(value);
+    else yield* listCitedInvocations(value);
   }
 }

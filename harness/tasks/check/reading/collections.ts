@@ -1,6 +1,6 @@
 /**
- * Most checks take a list or a set for one value. If the file means its items, as in a batch, a correct system looks
- * wrong. Each function here says why a violation may be of that kind.
+ * Most checks treat a list or a set as one value. If the file means its items, as in a batch, a correct system fails
+ * the check. Each function here detects one such case, and returns the explanation for the user.
  */
 import { itemsIn } from '../../../../checkers/common/elements.ts';
 import { canonical, type Json } from '../../../base/json.ts';
@@ -9,7 +9,7 @@ import type { Call, Operation } from '../../../history/operation.ts';
 import { show } from '../../../history/words.ts';
 import type { Subject } from './transforms.ts';
 
-const CONTAINERS: readonly (string | undefined)[] = [
+const CONTAINER_MODELS: readonly (string | undefined)[] = [
   'fifo-queue',
   'stack',
   'priority-queue',
@@ -20,17 +20,17 @@ const SET_CHECKERS: readonly (string | undefined)[] = ['set', 'set-full', 'g-set
 const ADDING = ['add', 'broadcast', 'append', 'enqueue', 'push', 'insert'];
 const TAKING = ['dequeue', 'pop', 'poll'];
 
-/** Suspects batches, which only `total-queue` reads: lists go in and their items come out, or the other way round. */
+/** Detects that lists were added and their items returned, or the reverse. Only `total-queue` supports batches. */
 export function suspectBatches(calls: readonly Call[], { model, checker }: Subject): string | undefined {
-  if (!CONTAINERS.includes(model) && !SET_CHECKERS.includes(checker)) return undefined;
+  if (!CONTAINER_MODELS.includes(model) && !SET_CHECKERS.includes(checker)) return undefined;
   const added = calls.map(({ invoke }) => invoke).filter(({ f }) => ADDING.includes(f));
-  const found = calls.flatMap(({ completion }) => {
+  const returned = calls.flatMap(({ completion }) => {
     if (completion?.type !== 'ok' || completion.value === null) return [];
     if (TAKING.includes(completion.f)) return [completion];
     const items = completion.f === 'read' ? itemsIn(completion.value) : undefined;
     return (items ?? []).map((value) => ({ ...completion, value }));
   });
-  const batch = findBatch(added, found) ?? findBatch(found, added);
+  const batch = findBatch(added, returned) ?? findBatch(returned, added);
   if (batch === undefined) return undefined;
   const remedy = model === 'fifo-queue' ? ', or use --checker total-queue, which reads batches' : '';
   return (

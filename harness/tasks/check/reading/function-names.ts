@@ -20,7 +20,6 @@ export interface NameOptions {
   readonly isOneOfSeveral?: boolean;
 }
 
-/** The most functions that an error message lists. */
 const NAMED_MAX = 12;
 
 /** Users copy keywords from EDN, which are read without their colon. */
@@ -51,10 +50,10 @@ export function parseNameOptions(
     rename.set(from, to);
   }
   const ignoreResults = withoutResults.flatMap((text) => text.split(',')).map(parseName);
-  const other = ignoreResults.map((f) => rename.get(f) ?? f).find((f) => !isUpdate(f));
-  if (other !== undefined) {
+  const nonUpdate = ignoreResults.map((f) => rename.get(f) ?? f).find((f) => !isUpdate(f));
+  if (nonUpdate !== undefined) {
     throw new UsageError(
-      `--ignore-results: expected updates, such as write or add, got "${other}"; --ignore skips whole operations`,
+      `--ignore-results: expected updates, such as write or add, got "${nonUpdate}"; --ignore skips whole operations`,
     );
   }
   return {
@@ -66,8 +65,8 @@ export function parseNameOptions(
 
 /** Renames and leaves out clients' operations. Throws a UsageError if the only file lacks a function to rename. */
 export class FunctionNames implements Transform {
-  readonly #given: ReadonlyMap<string, string>;
-  readonly #rename: ReadonlyMap<string, string>;
+  readonly #userRenames: ReadonlyMap<string, string>;
+  readonly #renames: ReadonlyMap<string, string>;
   readonly #ignore: readonly string[];
   readonly #ignoreResults: readonly string[];
   readonly #isOneOfSeveral: boolean;
@@ -79,11 +78,11 @@ export class FunctionNames implements Transform {
     model: string | undefined,
   ) {
     this.#isOneOfSeveral = isOneOfSeveral;
-    this.#given = rename;
+    this.#userRenames = rename;
     // The set checkers accept Maelstrom's `broadcast` for `add`, so the set model should too.
-    this.#rename = model === 'set' ? new Map([['broadcast', 'add'], ...rename]) : rename;
+    this.#renames = model === 'set' ? new Map([['broadcast', 'add'], ...rename]) : rename;
     this.#ignore = ignore;
-    this.#ignoreResults = ignoreResults.map((f) => this.#rename.get(f) ?? f);
+    this.#ignoreResults = ignoreResults.map((f) => this.#renames.get(f) ?? f);
   }
 
   get leftOut(): readonly LeftOut[] {
@@ -93,35 +92,34 @@ export class FunctionNames implements Transform {
   }
 
   apply(batches: Batches): Batches {
-    return this.#rename.size + this.#ignore.length + this.#ignoreResults.length > 0
-      ? this.#convert(batches)
-      : batches;
+    const hasRules = this.#renames.size + this.#ignore.length + this.#ignoreResults.length > 0;
+    return hasRules ? this.#convert(batches) : batches;
   }
 
   async *#convert(batches: Batches): Batches {
-    const isCounted = this.#given.size + this.#ignore.length + this.#ignoreResults.length > 0;
+    const hasUserRules = this.#userRenames.size + this.#ignore.length + this.#ignoreResults.length > 0;
     for await (const batch of batches) {
-      const isAffected = isCounted || batch.some(({ f }) => this.#rename.has(f));
+      const isAffected = hasUserRules || batch.some(({ f }) => this.#renames.has(f));
       yield isAffected
-        ? batch.map((entry) => this.#take(entry)).filter((entry) => entry !== undefined)
+        ? batch.map((entry) => this.#convertEntry(entry)).filter((entry) => entry !== undefined)
         : batch;
     }
-    const absent = [...this.#given.keys()].find((f) => !this.#counts.has(f));
+    const absent = [...this.#userRenames.keys()].find((f) => !this.#counts.has(f));
     if (absent === undefined || this.#isOneOfSeveral) return;
-    const all = [...this.#counts.keys()];
-    const named = [...all.slice(0, NAMED_MAX), ...(all.length > NAMED_MAX ? ['…'] : [])].join(', ');
+    const names = [...this.#counts.keys()];
+    const shown = [...names.slice(0, NAMED_MAX), ...(names.length > NAMED_MAX ? ['…'] : [])].join(', ');
     throw new UsageError(
-      `--rename: no operation is called "${absent}"${didYouMean(absent, all)}; the history has ${named || 'none'}. ` +
-        'The name in the file comes first',
+      `--rename: no operation is called "${absent}"${didYouMean(absent, names)}; the history has ${shown || 'none'}` +
+        '. The name in the file comes first',
     );
   }
 
-  #take(entry: Operation): Operation | undefined {
+  #convertEntry(entry: Operation): Operation | undefined {
     if (!isClient(entry)) return entry;
     const { f, type } = entry;
     if (type === 'invoke') this.#counts.set(f, (this.#counts.get(f) ?? 0) + 1);
     if (this.#ignore.includes(f)) return undefined;
-    const name = this.#rename.get(f) ?? f;
+    const name = this.#renames.get(f) ?? f;
     if (type === 'ok' && this.#ignoreResults.includes(name)) return { ...entry, f: name, value: null };
     return name === f ? entry : { ...entry, f: name };
   }
@@ -134,8 +132,8 @@ function suggestNameOptions(f: string): string {
   return `--rename ${f}=<name> renames the operation, and --ignore ${f} skips it`;
 }
 
-/** The weaker checks name a refused function only in words: their results are public, and have no field for it. */
-export function nameHints(summary: string): readonly string[] {
+/** The results of the weaker checks have no field for a refused function, so its name is parsed from the summary. */
+export function findNameHints(summary: string): readonly string[] {
   const f = /is a "(.{1,200}?)", which is neither/.exec(summary)?.[1];
   return f === undefined ? [] : [suggestNameOptions(f)];
 }

@@ -1,6 +1,6 @@
 /**
- * The value of an `acquire` may name the lock, or its holder. No file shows which, and the models ignore the value. So
- * a history with several such names is checked in both ways (rereading.ts), unless `--key` says where its keys are.
+ * The value of an `acquire` may be the name of the lock or of its holder, and the file does not say which. So unless
+ * `--key` decides, a history with several such values is checked in both ways (rereading.ts).
  */
 import { canonical, type Json } from '../../../base/json.ts';
 import { LOCKING } from '../../../history/formats/fields/vocabulary.ts';
@@ -10,7 +10,9 @@ import type { Batches, Transform } from './transforms.ts';
 /** Finds out whether the values of a lock's operations may be keys. */
 export class LockNames implements Transform {
   readonly #acquired = new Set<string>();
-  /** Whether some release has the value of an acquire. Ids of requests never do. */
+  /**
+   * Whether a release had the value of an earlier acquire, which a request id never has. Undefined without a release.
+   */
   #isReleasedByName: boolean | undefined;
   #isRuledOut = false;
 
@@ -21,12 +23,12 @@ export class LockNames implements Transform {
 
   async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
-      for (let at = 0; at < batch.length && !this.#isRuledOut; at++) this.#take(batch[at]);
+      for (let at = 0; at < batch.length && !this.#isRuledOut; at++) this.#observe(batch[at]);
       yield batch;
     }
   }
 
-  #take(entry: Operation): void {
+  #observe(entry: Operation): void {
     const { type, f, key, value } = entry;
     if (type !== 'invoke' || !isClient(entry)) return;
     if (!LOCKING.has(f) || key !== undefined || value === null) this.#isRuledOut = true;

@@ -1,11 +1,12 @@
 /**
- * A read that succeeded with nil means one of two things: the object was absent, or the client learned nothing. The
- * first may show lost data, and the second shows nothing. `--nil-reads` says which holds.
+ * A successful read of nil means either that the object was absent, which may show lost data, or that the client
+ * learned nothing. `--nil-reads` says which. Without that option, nil is a value, except in Jepsen's formats:
  *
- * Without that option, nil is a value to a model, and the workload checkers try both meanings. Jepsen's histories
- * keep Jepsen's meaning: its workload checkers skip nil, and by Knossos's rule nil matches anything in a register that
- * begins with another value. JSON with Jepsen's names may come from any program, so it passes by that rule only if no
- * skipped read can show lost data.
+ * - Jepsen's workload checkers skip reads of nil.
+ * - By Knossos's rule, nil matches anything in a register that starts with another value.
+ *
+ * JSON with Jepsen's field names may come from any program. So it passes by Knossos's rule only if no skipped read can
+ * show lost data.
  */
 import { byKey } from '../../../../checkers/common/calls.ts';
 import { callsOf, hasAnswer, isBlank } from '../../../../checkers/common/elements.ts';
@@ -25,7 +26,7 @@ const READS = new Set(['read', 'get', 'final-read', 'final-poll', 'generate']);
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', undefined];
 
 /** What a read of an absent object returns, for each checker that takes no nil. */
-const EMPTY: Readonly<Record<string, Json | undefined>> = {
+const EMPTY_VALUE_BY_CHECKER: Readonly<Record<string, Json | undefined>> = {
   set: [],
   'set-full': [],
   'causal-reverse': [],
@@ -39,7 +40,13 @@ const EMPTY: Readonly<Record<string, Json | undefined>> = {
 };
 
 /** The checkers that skip a read of nil in Jepsen's files. To Maelstrom's checkers, nil is an empty object. */
-const SKIPPING: ReadonlySet<string> = new Set(['set', 'set-full', 'causal-reverse', 'counter', 'bank']);
+const CHECKERS_THAT_SKIP_NIL: ReadonlySet<string> = new Set([
+  'set',
+  'set-full',
+  'causal-reverse',
+  'counter',
+  'bank',
+]);
 
 const isNilRead = (entry: Operation): boolean =>
   entry.value === null && entry.type === 'ok' && READS.has(entry.f) && isClient(entry);
@@ -50,24 +57,24 @@ const asFailed = (entry: Operation): Operation => ({ ...entry, type: 'fail' });
 interface NilOptions {
   readonly meaning: NilMeaning | undefined;
   /** Whether the file's directory or the user says that Jepsen wrote it. */
-  readonly isJepsens: boolean;
+  readonly isFromJepsen: boolean;
 }
 
-/** The transforms that give reads of nil their meaning. */
 export function chooseNilTransforms(
   { format, info }: HistoryStream,
   { model, checker, init = null }: Subject,
-  { meaning, isJepsens }: NilOptions,
+  { meaning, isFromJepsen }: NilOptions,
 ): Transform[] {
   if (meaning === 'unknown') return [new SkippedReads()];
-  const empty = EMPTY[checker ?? ''];
+  const empty = EMPTY_VALUE_BY_CHECKER[checker ?? ''];
   if (meaning === 'absent') return empty === undefined ? [] : [replaceNil(empty)];
   if (!JEPSEN_FORMATS.includes(format)) return [];
-  const isCertain = format !== 'jepsen-json' || isJepsens;
-  if (checker !== undefined) return isCertain && SKIPPING.has(checker) ? [new EarlyReads()] : [];
+  const isSurelyJepsen = format !== 'jepsen-json' || isFromJepsen;
+  if (checker !== undefined)
+    return isSurelyJepsen && CHECKERS_THAT_SKIP_NIL.has(checker) ? [new SkippedEarlyReads()] : [];
   if (!REGISTERS.includes(model) || init === null) return [];
   const knossos = new SkippedReads({ info, init });
-  return isCertain ? [knossos] : [new VanishedValues(info), knossos];
+  return isSurelyJepsen ? [knossos] : [new VanishedValues(info), knossos];
 }
 
 function replaceNil(empty: Json): Transform {
@@ -120,8 +127,8 @@ class SkippedReads implements Transform {
   }
 }
 
-/** Skips each read of nil that a read with a result follows. A last read of nil stays, and makes a pass unknown. */
-class EarlyReads implements Transform {
+/** Skips a read of nil if a later read of its key has a result. A final read of nil stays, and makes a pass unknown. */
+class SkippedEarlyReads implements Transform {
   leftOut: readonly LeftOut[] = [];
 
   async *apply(batches: Batches): Batches {
@@ -145,8 +152,8 @@ class VanishedValues implements Transform {
   readonly #info: HistoryStream['info'];
   readonly #invocations: (Operation | undefined)[] = [];
   /** For each key, the index of the first success that wrote or found a value. */
-  readonly #heldFrom = new Map<Json, number>();
-  doubt: string | undefined;
+  readonly #firstValueIndexByKey = new Map<Json, number>();
+  whyUnsureOfPass: string | undefined;
 
   constructor(info: HistoryStream['info']) {
     this.#info = info;
@@ -154,27 +161,27 @@ class VanishedValues implements Transform {
 
   async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
-      if (this.#info.areJepsens) for (const entry of batch) this.#take(entry);
+      if (this.#info.areJepsens) for (const entry of batch) this.#observe(entry);
       yield batch;
     }
   }
 
-  #take(entry: Operation): void {
-    if (!isClient(entry) || this.doubt !== undefined) return;
+  #observe(entry: Operation): void {
+    if (!isClient(entry) || this.whyUnsureOfPass !== undefined) return;
     if (entry.type === 'invoke') this.#invocations[entry.process] = entry;
     const invocation = entry.type === 'ok' ? this.#invocations[entry.process] : undefined;
     if (invocation === undefined) return;
     const key = invocation.key ?? entry.key;
     const name = key === undefined ? '' : canonical(key);
-    const heldFrom = this.#heldFrom.get(name);
+    const valueIndex = this.#firstValueIndexByKey.get(name);
     if (!isNilRead(entry)) {
-      const isMiss = entry.f === 'cas' && entry.value === false;
-      if (heldFrom === undefined && !isMiss) this.#heldFrom.set(name, entry.index);
-    } else if (heldFrom !== undefined && heldFrom < invocation.index) {
-      this.doubt =
+      const isFailedCas = entry.f === 'cas' && entry.value === false;
+      if (valueIndex === undefined && !isFailedCas) this.#firstValueIndexByKey.set(name, entry.index);
+    } else if (valueIndex !== undefined && valueIndex < invocation.index) {
+      this.whyUnsureOfPass =
         `The read at operation ${invocation.index} returned nil, though the register held a value at operation ` +
-        `${heldFrom}. Add --nil-reads absent if nil means that the read found no value, or --nil-reads unknown if ` +
-        'it means that the client learned nothing, as in Knossos.';
+        `${valueIndex}. Add --nil-reads absent if nil means that the read found no value, or --nil-reads unknown ` +
+        'if it means that the client learned nothing, as in Knossos.';
     }
   }
 }

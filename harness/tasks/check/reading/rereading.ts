@@ -1,6 +1,6 @@
 /**
- * Some files can be read in two ways, and only a second check shows whether that matters. Most files leave no such
- * doubt, and are checked once.
+ * Some files are ambiguous: for example, the order of their lines contradicts their timestamps. Such a file is checked
+ * again under its other interpretation, and the verdict is withheld if the two differ. Most files are checked once.
  */
 import { TIMED } from '../../../../checkers/isolation/levels.ts';
 import { UsageError, ignoreErrors } from '../../../base/errors.ts';
@@ -10,18 +10,21 @@ import { canReadTwice } from '../../../history/formats/input.ts';
 import { overrule, type Judgement, type CheckOptions, type ReadFile } from '../property.ts';
 import { withSource, type CheckSource } from './source.ts';
 
-type Found = Judgement & ReadFile;
+type FileJudgement = Judgement & ReadFile;
 
 /** Checks the file with these options changed. Undefined if it cannot be read again, or not in that way. */
 type Recheck<Result> = (changes: Partial<CheckOptions>) => Promise<Result | undefined>;
 
-/** The most entries of all clients' turns together. In a longer history, a bug shows at many ties. */
-const TURN_ENTRIES_MAX = 50_000;
-/** The time for a check that the first verdict can do without: a multiple of the first check's, and a minimum. */
-const BRIEF = { factor: 3, minMs: 5000 };
+/**
+ * Limits the entries that all rechecks for single clients read together. A long history needs few rechecks, because a
+ * bug shows at many of its ties.
+ */
+const PER_CLIENT_ENTRIES_MAX = 50_000;
+/** The time limit of a recheck that may be skipped: a multiple of the first check's time, with a minimum. */
+const OPTIONAL_RECHECK = { factor: 3, minMs: 5000 };
 
 /** Like `withSource`, but withholds a verdict that another plausible reading of the file contradicts. */
-export async function withReadings<Result extends Found>(
+export async function withReadings<Result extends FileJudgement>(
   path: string,
   options: CheckOptions,
   check: (source: CheckSource, options: CheckOptions) => Promise<Result>,
@@ -39,32 +42,39 @@ export async function withReadings<Result extends Found>(
       if (timeoutMs <= 0 || !(await canReadTwice(path))) return undefined;
       return withReadings(path, { ...options, ...changes, timeoutMs }, check).catch(ignoreErrors(UsageError));
     };
-  const recheckBriefly = recheckWithin(Math.max(BRIEF.minMs, BRIEF.factor * (performance.now() - begun)));
+  const recheckBriefly = recheckWithin(
+    Math.max(OPTIONAL_RECHECK.minMs, OPTIONAL_RECHECK.factor * (performance.now() - begun)),
+  );
+  const recheckFully = recheckWithin(Infinity);
   const { doubts } = source.info;
   const { reversedLine, tiedLine, cutLine } = doubts;
-  const unwrapped = first.valid === false && (await recheckUnwrapped(source, options, recheckBriefly));
-  if (unwrapped !== false) return { ...overrule(first, 'unknown', unwrapped), notes: source.notes() };
+  const hasFailed = first.valid === false;
+  const withhold = (reason: string): Result => overrule(first, 'unknown', reason);
+
+  const wrappedReason = hasFailed ? await explainWrappedReads(source, options, recheckBriefly) : undefined;
+  if (wrappedReason !== undefined) return { ...withhold(wrappedReason), notes: source.notes() };
   if (first.valid !== 'unknown' && source.mayNameLocks()) {
-    const apart = await recheckWithin(Infinity)({ key: 'value', explain: false });
-    if (apart?.valid !== first.valid) return overrule(first, 'unknown', describeLockNames(first, apart));
+    const asSeveralLocks = await recheckFully({ key: 'value', explain: false });
+    if (asSeveralLocks?.valid !== first.valid) return withhold(describeLockNames(first, asSeveralLocks));
   }
-  if (first.valid === false && cutLine !== undefined) {
-    const cut = await recheckBriefly({ isCut: true, explain: false });
-    if (cut !== undefined && cut.valid !== false) return overrule(first, 'unknown', describeCutLine(cutLine));
+  if (hasFailed && cutLine !== undefined) {
+    const asCut = await recheckBriefly({ isCut: true, explain: false });
+    if (asCut !== undefined && asCut.valid !== false) return withhold(describeCutLine(cutLine));
   }
   if ((reversedLine ?? tiedLine) !== undefined && options.order === undefined && usesRealTime(options)) {
-    if (reversedLine !== undefined) {
-      const timed = await recheckWithin(Infinity)({ order: 'time' });
-      return reconcile(first, timed, reversedLine);
-    }
-    if (first.valid === false && (await recheckBriefly({ order: 'time', explain: false }))?.valid === true)
-      return overrule(first, 'unknown', TIED);
+    if (reversedLine !== undefined)
+      return reconcileOrders(first, await recheckFully({ order: 'time' }), reversedLine);
+    if (hasFailed && (await recheckBriefly({ order: 'time', explain: false }))?.valid === true)
+      return withhold(TIED_TIMES_REASON);
   }
-  if (first.valid !== true || options.keptProcess !== undefined || doubts.unordered.length === 0)
-    return first;
+  // If a client's call ends at the time at which its next call begins, the reader lets the two overlap. That can hide a
+  // violation, so a pass is checked again with the order of the clients' own calls restored.
+  const mayHideViolation =
+    first.valid === true && options.keptProcess === undefined && doubts.unordered.length > 0;
+  if (!mayHideViolation) return first;
   if (options.overlapTies === true) return (await recheckPerClient(doubts, recheckBriefly)) ?? first;
   if ((await recheckBriefly({ keptProcess: 'all', explain: false }))?.valid === true) return first;
-  return (await recheckPerClient(doubts, recheckBriefly)) ?? overrule(first, 'unknown', COARSE);
+  return (await recheckPerClient(doubts, recheckBriefly)) ?? withhold(COARSE_TIMES_REASON);
 }
 
 function usesRealTime({ consistency, levels, assume }: CheckOptions): boolean {
@@ -72,74 +82,80 @@ function usesRealTime({ consistency, levels, assume }: CheckOptions): boolean {
   return levels.some((level) => TIMED.definitionOf(level).order === 'real-time');
 }
 
-/** Says why a violation is in doubt, if it rests only on the shape of the reads' results (wrapped-reads.ts). */
-async function recheckUnwrapped<Result extends Found>(
+/** Returns the reason to withhold a violation that disappears once the results are unwrapped (wrapped-reads.ts). */
+async function explainWrappedReads<Result extends FileJudgement>(
   source: CheckSource,
   { fields }: CheckOptions,
   recheck: Recheck<Result>,
-): Promise<string | false> {
+): Promise<string | undefined> {
   const wrapping = source.findWrapping();
-  if (wrapping === undefined) return false;
+  if (wrapping === undefined) return undefined;
   const { paths } = source.info;
   const output = [...(paths.result ?? paths.output ?? paths.value ?? ['value']), wrapping.part].join('.');
-  if ((await recheck({ fields: { ...fields, output }, explain: false }))?.valid !== true) return false;
+  if ((await recheck({ fields: { ...fields, output }, explain: false }))?.valid !== true) return undefined;
   return (
     `The history fails only because ${wrapping.mismatch}. ` +
     `Add --field output=${output} to check that part of each result.`
   );
 }
 
-/** Looks for a violation of the own order of a client that lost it in a tie (see history/formats/fields/ties.ts). */
-async function recheckPerClient<Result extends Found>(
+/** Restores the order of one client at a time, and returns the first violation (history/formats/fields/ties.ts). */
+async function recheckPerClient<Result extends FileJudgement>(
   { unordered, entries }: Doubts,
   recheck: Recheck<Result>,
 ): Promise<Result | undefined> {
-  for (const keptProcess of unordered.slice(0, Math.floor(TURN_ENTRIES_MAX / entries))) {
-    const turn = await recheck({ keptProcess });
-    if (turn?.valid === false) return turn;
+  for (const keptProcess of unordered.slice(0, Math.floor(PER_CLIENT_ENTRIES_MAX / entries))) {
+    const result = await recheck({ keptProcess });
+    if (result?.valid === false) return result;
   }
   return undefined;
 }
 
-const CHOICE =
+const ORDER_ADVICE =
   'Add --order time if all times come from one clock, or --order file if the lines are in the order of the events.';
-const TIED =
+const TIED_TIMES_REASON =
   'The history fails in file order, but passes if entries with equal timestamps count as concurrent. ' +
   'Add --order file if the lines are in the order of the events, or --order time if they were sorted or joined.';
-const COARSE =
+const COARSE_TIMES_REASON =
   'The times are too coarse: several clients ended a call and began the next at the same time. The history passes if ' +
   'such calls overlap, but that can hide a violation. Record finer times, or add --overlap-ties to accept such a ' +
   'pass, as Porcupine does.';
-const OUTCOMES: Readonly<Record<`${Validity}`, string>> = {
+const VERDICT_WORDS: Readonly<Record<`${Validity}`, string>> = {
   true: 'passes',
   false: 'fails',
   unknown: 'is unknown',
 };
 
 /** The result for a file whose times contradict the order of its lines. */
-function reconcile<Result extends Found>(listed: Result, timed: Result | undefined, line: number): Result {
+function reconcileOrders<Result extends FileJudgement>(
+  inFileOrder: Result,
+  inTimeOrder: Result | undefined,
+  line: number,
+): Result {
   const cause = `the operation on line ${line} ended before one above it began, as when logs are joined`;
-  const inFile = `${OUTCOMES[`${listed.valid}`]} in the order of its lines`;
-  if (
-    timed !== undefined &&
-    (timed.valid === listed.valid || (timed.valid === false && listed.valid !== true))
-  ) {
+  const inFile = `${VERDICT_WORDS[`${inFileOrder.valid}`]} in the order of its lines`;
+  const agrees = inTimeOrder?.valid === inFileOrder.valid;
+  const decidesAlone = inTimeOrder?.valid === false && inFileOrder.valid === 'unknown';
+  if (inTimeOrder !== undefined && (agrees || decidesAlone)) {
     const note = `entries were sorted and numbered by time, because ${cause}; the history ${inFile}`;
-    return { ...timed, notes: [note, ...timed.notes] };
+    return { ...inTimeOrder, notes: [note, ...inTimeOrder.notes] };
   }
-  const byTime = timed === undefined ? 'could not be checked again' : OUTCOMES[`${timed.valid}`];
+  const byTime =
+    inTimeOrder === undefined ? 'could not be checked again' : VERDICT_WORDS[`${inTimeOrder.valid}`];
   return overrule(
-    listed,
+    inFileOrder,
     'unknown',
-    `The history ${inFile}, but ${byTime} in the order of its times: ${cause}. ${CHOICE}`,
+    `The history ${inFile}, but ${byTime} in the order of its times: ${cause}. ${ORDER_ADVICE}`,
   );
 }
 
-function describeLockNames(together: Found, apart: Found | undefined): string {
-  const asSeveral = apart === undefined ? 'could not be checked again' : OUTCOMES[`${apart.valid}`];
+function describeLockNames(asOneLock: FileJudgement, asSeveralLocks: FileJudgement | undefined): string {
+  const asSeveral =
+    asSeveralLocks === undefined ? 'could not be checked again' : VERDICT_WORDS[`${asSeveralLocks.valid}`];
   return (
-    `The history ${OUTCOMES[`${together.valid}`]} as that of one lock, but ${asSeveral} with a lock for each value. ` +
-    'Add --key value if the values name locks, or --key field if they name something else, such as the holder.'
+    `The history ${VERDICT_WORDS[`${asOneLock.valid}`]} as that of one lock, but ${asSeveral} with a lock for ` +
+    'each value. Add --key value if the values name locks, or --key field if they name something else, such as the ' +
+    'holder.'
   );
 }
 

@@ -41,44 +41,45 @@ export class RefusedCalls implements Transform {
   }
 }
 
-/** The updates that need a value. A `delete` has none, and an `increment` has a default. */
+/** A `delete` has no value, and an `increment` has a default. */
 const needsValue = (f: string): boolean => UPDATING.has(f) && !WITHOUT_VALUE.has(f);
 const WITHOUT_VALUE: ReadonlySet<string> = new Set(['delete', 'increment', 'decrement', 'send']);
 const ACKNOWLEDGEMENTS: readonly Json[] = [true, '', 'ok', 'OK'];
 
-function hasGap(value: Json): boolean {
-  return value === null || (typeof value === 'object' && Object.values(value).some(hasGap));
+function containsNil(value: Json): boolean {
+  return value === null || (typeof value === 'object' && Object.values(value).some(containsNil));
 }
 
-/** Whether `got` is `asked` with values in place of some nils. */
-function fills(asked: Json, got: Json): boolean {
-  if (asked === null) return true;
-  if (typeof asked !== 'object' || typeof got !== 'object' || got === null) return asked === got;
-  const parts = new Map<string, Json>(Object.entries(got));
+/** Whether `returned` equals `requested`, except that it may have values in place of nils. */
+function fillsNils(requested: Json, returned: Json): boolean {
+  if (requested === null) return true;
+  if (typeof requested !== 'object' || typeof returned !== 'object' || returned === null)
+    return requested === returned;
+  const parts = new Map<string, Json>(Object.entries(returned));
   return (
-    isJsonObject(asked) === isJsonObject(got) &&
-    parts.size === Object.keys(asked).length &&
-    Object.entries<Json>(asked).every(
-      ([name, part]) => parts.has(name) && fills(part, parts.get(name) ?? null),
+    isJsonObject(requested) === isJsonObject(returned) &&
+    parts.size === Object.keys(requested).length &&
+    Object.entries<Json>(requested).every(
+      ([name, part]) => parts.has(name) && fillsNils(part, parts.get(name) ?? null),
     )
   );
 }
 
 /**
- * Gives an update the value that only its completion has, as Knossos does. An invocation must then wait for its
- * completion, so the entries are held from the first update on that lacks a value or a part of it.
+ * Copies an update's value from its completion if its invocation lacks it, as Knossos does. That needs lookahead, so
+ * all entries are buffered from the first such invocation on.
  */
 export class CompletedValues implements Transform {
-  excuse: string | undefined;
+  whyUnsureOfViolation: string | undefined;
   hints: readonly string[] = [];
 
   async *apply(batches: Batches): Batches {
-    const held: Operation[] = [];
+    const buffered: Operation[] = [];
     for await (const batch of batches) {
-      if (held.length === 0 && !batch.some(lacksValue)) yield batch;
-      else for (const entry of batch) held.push(entry);
+      if (buffered.length === 0 && !batch.some(lacksValue)) yield batch;
+      else for (const entry of batch) buffered.push(entry);
     }
-    if (held.length > 0) yield this.#complete(held);
+    if (buffered.length > 0) yield this.#complete(buffered);
   }
 
   #complete(entries: readonly Operation[]): readonly Operation[] {
@@ -88,19 +89,20 @@ export class CompletedValues implements Transform {
       // Other completions often have an error in place of the value.
       if (completion?.type !== 'ok') continue;
       const { value } = completion;
-      if (ACKNOWLEDGEMENTS.includes(value) || equal(invoke.value, value) || !fills(invoke.value, value))
+      if (ACKNOWLEDGEMENTS.includes(value) || equal(invoke.value, value) || !fillsNils(invoke.value, value))
         continue;
       changed.set(invoke, { ...invoke, value });
       if (changed.size === 1) this.hints = [describeCompleted(invoke, value)];
-      this.excuse ??= describeVersionedCas(invoke, value);
+      this.whyUnsureOfViolation ??= describeVersionedCas(invoke, value);
     }
     const completed = new Set([...changed.keys()].map(({ f }) => f));
-    // A crashed update has a value that nobody knows. An order without it is valid, but a violation may be none.
+    // The value of a crashed update is unknown, so the update is dropped. A pass without it is still valid, because it
+    // may not have happened. A violation is uncertain, because the update might explain it.
     const dropped = new Set<Operation | undefined>();
     for (const { invoke, completion } of calls) {
       if (!completed.has(invoke.f) || (completion?.type ?? 'info') !== 'info') continue;
       dropped.add(invoke).add(completion);
-      this.excuse ??=
+      this.whyUnsureOfViolation ??=
         `The history fails, but the ${invoke.f} at operation ${invoke.index} may explain that: its outcome is ` +
         'unknown, and only completions have the values. Record the value of each update in its invocation.';
     }
@@ -111,9 +113,9 @@ export class CompletedValues implements Transform {
 function lacksValue(entry: Operation): boolean {
   const { type, f, value } = entry;
   if (type !== 'invoke' || (value !== null && typeof value !== 'object') || !needsValue(f)) return false;
-  // A cas that expects nil is common, and must not make a large file wait.
+  // A cas that expects nil is common and complete, and must not cause a large file to be buffered.
   const isPlainCas = f === 'cas' && Array.isArray(value) && !Array.isArray(value[1]);
-  return !isPlainCas && hasGap(value) && !hasSteps(value) && isClient(entry);
+  return !isPlainCas && containsNil(value) && !hasSteps(value) && isClient(entry);
 }
 
 function describeCompleted({ f, index }: Operation, value: Json): string {
@@ -124,11 +126,14 @@ function describeCompleted({ f, index }: Operation, value: Json): string {
 }
 
 /** Jepsen's tests of versioned registers invoke a cas with `[nil [expected next]]`, and learn the version later. */
-function describeVersionedCas({ f, index, key, value: asked }: Operation, got: Json): string | undefined {
-  if (f !== 'cas' || asked === null) return undefined;
+function describeVersionedCas(
+  { f, index, key, value: requested }: Operation,
+  returned: Json,
+): string | undefined {
+  if (f !== 'cas' || requested === null) return undefined;
   const fields = key === undefined ? 'value=value.1' : 'key=value.0,value=value.1.1, and no --key';
   return (
     `The history fails, but its values may be [version, value]: the cas at operation ${index} was invoked with ` +
-    `${show(asked)} and completed with ${show(got)}. To check the values alone, use --field ${fields}.`
+    `${show(requested)} and completed with ${show(returned)}. To check the values alone, use --field ${fields}.`
   );
 }

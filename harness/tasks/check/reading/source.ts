@@ -1,7 +1,6 @@
 /**
- * Opens a history file that any program may have written, and decides what the file leaves open: the model, the initial
- * state, where keys are, and how to parse values that the user typed. Options that the user omits follow from the
- * format. Checks get entries in the form that the models expect (transforms.ts).
+ * Opens a history file that any program may have written, and chooses what the user has not: the model, the initial
+ * state and the place of the keys. The entries pass through transforms (transforms.ts) on their way to the check.
  */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -71,7 +70,7 @@ export interface CheckSource {
   /** The operations that were read but left out of the check. Complete after the last entry. */
   leftOut(): readonly LeftOut[];
   /** Why this verdict is not certain, if it is not. Complete after the last entry. */
-  findDoubt(valid: Validity): string | undefined;
+  whyUnsure(valid: Validity): string | undefined;
   /** Whether the values of a lock's operations may name several locks. Complete after the last entry. */
   mayNameLocks(): boolean;
   /** Where the results of reads have the written values, if they wrap them. */
@@ -105,8 +104,10 @@ export async function withSource<T>(
   use: (source: CheckSource) => Promise<T>,
 ): Promise<T> {
   const found = await locateHistory(path);
-  const isEtcds = (given.model ?? given.checker ?? found.recordedBy) === 'etcd';
-  const options = isEtcds ? { ...given, model: 'etcd', fields: { ...ETCD_FIELDS, ...given.fields } } : given;
+  const isEtcdReport = (given.model ?? given.checker ?? found.recordedBy) === 'etcd';
+  const options = isEtcdReport
+    ? { ...given, model: 'etcd', fields: { ...ETCD_FIELDS, ...given.fields } }
+    : given;
   return withHistory(found.file, chooseReadOptions(found, options), (stream) =>
     use(createSource(path, found, stream, options)),
   );
@@ -152,34 +153,33 @@ function createSource(
     isInitGiven: given !== undefined,
     isKeyGiven: options.key !== undefined,
     areValuesWhole: options.key === 'field',
-    isNilSettled: options.nilReads !== undefined,
+    isNilMeaningGiven: options.nilReads !== undefined,
   });
   const { onlyKey, nilReads: meaning } = options;
-  const isJepsens = recordedBy === 'jepsen' || options.format !== undefined;
+  const isFromJepsen = recordedBy === 'jepsen' || options.format !== undefined;
   const locks = new LockNames();
   const isBuiltIn = usesBuiltIn(options);
-  const isKeyOpen = recordedBy !== 'splitbrain' && (options.key ?? options.fields?.key) === undefined;
+  const mayGuessKeys = recordedBy !== 'splitbrain' && (options.key ?? options.fields?.key) === undefined;
   const transforms: readonly Transform[] = [
     new FunctionNames(options, model),
     ...(options.key === 'value' ? [useValuesAsKeys()] : []),
-    ...(isBuiltIn && isKeyOpen ? [locks] : []),
+    ...(isBuiltIn && mayGuessKeys ? [locks] : []),
     new MissingValues(),
     ...(isBuiltIn ? [new RefusedCalls(), new CompletedValues()] : []),
     ...chooseTransforms(subject),
-    ...(onlyKey === undefined ? [] : [{ apply: (all: Batches) => filterByKey(path, onlyKey, format, all) }]),
-    ...chooseNilTransforms(stream, subject, { meaning, isJepsens }),
+    ...(onlyKey === undefined
+      ? []
+      : [{ apply: (input: Batches) => filterByKey(path, onlyKey, format, input) }]),
+    ...chooseNilTransforms(stream, subject, { meaning, isFromJepsen }),
     new FailedWrites(),
     head,
   ];
-  const all = transforms.reduce<Batches>((batches, transform) => transform.apply(batches), stream.operations);
-  const operations = new Preview(all);
-  const changesEntries =
-    (options.rename ??
-      options.ignore ??
-      options.ignoreResults ??
-      options.onlyKey ??
-      options.key ??
-      options.fields) !== undefined;
+  const transformed = transforms.reduce<Batches>((batches, step) => step.apply(batches), stream.operations);
+  const operations = new Preview(transformed);
+  const { rename, ignore, ignoreResults, key, fields } = options;
+  const changesEntries = [rename, ignore, ignoreResults, onlyKey, key, fields].some(
+    (set) => set !== undefined,
+  );
   const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
   return {
     path,
@@ -191,11 +191,12 @@ function createSource(
     operations,
     holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
     leftOut: () => transforms.flatMap(({ leftOut = [] }) => leftOut),
-    findDoubt(valid) {
-      if (valid === false) return transforms.map(({ excuse }) => excuse).find(Boolean);
-      return valid === true
-        ? [...transforms, stream.info].map(({ doubt }) => doubt).find(Boolean)
-        : undefined;
+    whyUnsure(valid) {
+      if (valid === 'unknown') return undefined;
+      const reasons = valid
+        ? [...transforms.map(({ whyUnsureOfPass }) => whyUnsureOfPass), stream.info.doubt]
+        : transforms.map(({ whyUnsureOfViolation }) => whyUnsureOfViolation);
+      return reasons.find(Boolean);
     },
     mayNameLocks: () => locks.mayBeKeys,
     findWrapping: () => head.findWrapping(),
@@ -204,7 +205,7 @@ function createSource(
       ...(outcome?.valid === false ? [...transforms, stream.info].flatMap(({ hints = [] }) => hints) : []),
       ...(recordedBy === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
       ...stream.info.notes,
-      ...clientNotes(stream.info.clients, outcome),
+      ...describeClientNumbers(stream.info.clients, outcome),
       ...transforms.flatMap(({ notes = [] }) => notes),
     ],
   };
@@ -277,7 +278,6 @@ export function assertCompleteValue(option: string, text: string): void {
   );
 }
 
-/** The most keys that an error lists when the wanted one does not occur. */
 const KEYS_NAMED = 8;
 
 /**
@@ -288,7 +288,7 @@ async function* filterByKey(path: string, text: string, format: FormatName, oper
   const wanted = canonical(parseValue(text, format));
   const found: Operation[] = [];
   /** Operations whose key is the typed text as a string. `7` selects the key "7" if no key is the number 7. */
-  const alike: Operation[] = [];
+  const matchingAsString: Operation[] = [];
   const others = new Set<string>();
   /** The open invocation of each process. Either it or its completion may leave out the key. */
   const open = new Map<Operation['process'], Operation>();
@@ -301,20 +301,23 @@ async function* filterByKey(path: string, text: string, format: FormatName, oper
       const key = invocation?.key === undefined ? operation.key : invocation.key;
       if (process === 'nemesis' || key === undefined) continue;
       const name = canonical(key);
-      const kept = name === wanted ? found : key === text ? alike : undefined;
-      if (invocation !== undefined && invocation.key === undefined) kept?.push({ ...invocation, key });
-      kept?.push(operation);
-      if (kept === undefined && others.size < KEYS_NAMED) others.add(name);
+      if (name !== wanted && key !== text) {
+        if (others.size < KEYS_NAMED) others.add(name);
+        continue;
+      }
+      const kept = name === wanted ? found : matchingAsString;
+      if (invocation !== undefined && invocation.key === undefined) kept.push({ ...invocation, key });
+      kept.push(operation);
     }
   }
-  if (found.length + alike.length > 0)
-    yield (found.length > 0 ? found : alike).sort((a, b) => a.index - b.index);
-  else if (others.size === 0) {
-    throw new UsageError(`${path}: no operation has a key; if values are [key, value], add --key tuple`);
-  } else {
+  const selected = found.length > 0 ? found : matchingAsString;
+  if (selected.length === 0) {
+    if (others.size === 0)
+      throw new UsageError(`${path}: no operation has a key; if values are [key, value], add --key tuple`);
     const named = [...others, ...(others.size < KEYS_NAMED ? [] : ['…'])].join(', ');
     throw new UsageError(`${path}: no operation has the key ${wanted}; there are ${named}`);
   }
+  yield selected.sort((a, b) => a.index - b.index);
 }
 
 const CLIENTS_NAMED = 8;
@@ -323,15 +326,15 @@ const CLIENTS_NAMED = 8;
  * Clients are renumbered if a file names them by text or by numbers that are too large. This note lists the new
  * numbers: of all clients, or if there are many, of the clients in the outcome.
  */
-function clientNotes(clients: ReadonlyMap<number, string>, outcome: unknown): readonly string[] {
+function describeClientNumbers(clients: ReadonlyMap<number, string>, outcome: unknown): readonly string[] {
   if (clients.size === 0) return [];
   const isFew = clients.size <= CLIENTS_NAMED;
   const named = (isFew ? [...clients.keys()] : [...new Set(findProcesses(outcome))])
     .filter((process) => clients.has(process))
     .slice(0, CLIENTS_NAMED)
     .map((process) => `process ${process} is ${clients.get(process) ?? ''}`);
-  const all = isFew ? '' : ` (${clients.size} clients, in order of appearance)`;
-  return [`clients are numbered here${all}${named.length === 0 ? '' : `: ${named.join(', ')}`}`];
+  const total = isFew ? '' : ` (${clients.size} clients, in order of appearance)`;
+  return [`clients are numbered here${total}${named.length === 0 ? '' : `: ${named.join(', ')}`}`];
 }
 
 function* findProcesses(evidence: unknown): Generator<number, void> {

@@ -12,7 +12,6 @@ import type { FormatName } from '../../../history/formats/read.ts';
 import { show } from '../../../history/words.ts';
 import type { Json } from '../../../base/json.ts';
 
-/** Entries in batches, as they are read. */
 export type Batches = AsyncIterable<readonly Operation[]>;
 
 /** A stream of entries whose beginning can be inspected without consuming it. */
@@ -26,13 +25,13 @@ export class Preview implements Batches {
 
   /** Whether the first operation of a client is a transaction, or the `init` before transactions. */
   async beginsWithTransaction(): Promise<boolean> {
-    for (let place = 0; ; place++) {
-      if (place === this.#peeked.length) {
+    for (let position = 0; ; position++) {
+      if (position === this.#peeked.length) {
         const { value: batch } = await this.#rest.next();
         if (batch === undefined) return false;
         this.#peeked.push(batch);
       }
-      const first = this.#peeked[place].find(isClient);
+      const first = this.#peeked[position].find(isClient);
       if (first !== undefined) return first.f === 'init' || isTransaction(first.value);
     }
   }
@@ -47,17 +46,18 @@ async function* iterate(batches: Batches): AsyncGenerator<readonly Operation[], 
   yield* batches;
 }
 
+/** The fields are complete once the last entry has passed through `apply`. */
 export interface Transform {
   apply(batches: Batches): Batches;
-  /** What the user should know about the conversion, one sentence each. Complete after the last entry. */
+  /** What the user should know about the conversion, one sentence each. */
   readonly notes?: readonly string[];
-  /** The operations that the check does not get. Complete after the last entry. */
+  /** The operations that the check does not get. */
   readonly leftOut?: readonly LeftOut[];
-  /** Why the history cannot pass without a further option. Complete after the last entry. */
-  readonly doubt?: string | undefined;
-  /** Why a violation is not certain. Complete after the last entry. */
-  readonly excuse?: string | undefined;
-  /** Notes that matter only if the history fails, because they may explain that. Complete after the last entry. */
+  /** Turns a pass into an unknown verdict, with this reason. */
+  readonly whyUnsureOfPass?: string | undefined;
+  /** Turns a violation into an unknown verdict, with this reason. */
+  readonly whyUnsureOfViolation?: string | undefined;
+  /** Notes that matter only if the history fails, because they may explain that. */
   readonly hints?: readonly string[];
 }
 
@@ -72,7 +72,6 @@ export interface Subject {
   readonly init: Json | undefined;
 }
 
-/** The transforms that a model or checker needs. */
 export function chooseTransforms({ model, checker }: Subject): Transform[] {
   if (TRANSACTIONAL.includes(model)) return [nameTransactions(isTransaction)];
   // This checker also takes plain reads and writes, whose values may be any lists.
@@ -84,18 +83,20 @@ export function chooseTransforms({ model, checker }: Subject): Transform[] {
 export const TRANSACTIONAL: readonly (string | undefined)[] = ['multi-register', 'multi-list'];
 
 /** Some of Jepsen's tests call a transaction `read` if it only reads, and `write` if it only writes. */
-function nameTransactions(fits: (value: Json) => boolean): Transform {
+function nameTransactions(isSteps: (value: Json) => boolean): Transform {
   return {
     async *apply(batches) {
       for await (const batch of batches) {
-        yield batch.map((entry) => (entry.f !== 'txn' && fits(entry.value) ? { ...entry, f: 'txn' } : entry));
+        yield batch.map((entry) =>
+          entry.f !== 'txn' && isSteps(entry.value) ? { ...entry, f: 'txn' } : entry,
+        );
       }
     },
   };
 }
 
 /** Higher than any process number in a file (see harness/history/formats/process-numbers.ts). */
-const PROCESSES_FROM = 2 ** 30 + 2 ** 29;
+const FIRST_SYNTHETIC_PROCESS = 2 ** 30 + 2 ** 29;
 
 interface Drain {
   readonly invoked: Operation;
@@ -104,10 +105,9 @@ interface Drain {
 }
 
 /**
- * Jepsen's tests of queues end with a `drain`: a client dequeues until the queue is empty, and returns the elements as
- * a list. The model of a queue knows only dequeues, so a drain is read as one dequeue for each element. The file has
- * no times for them: if other clients used the queue during the drain, each dequeue may have happened at any time of
- * it. So may those of a drain that returns a set, which has no order.
+ * Jepsen's tests of queues end with a `drain`: a client dequeues until the queue is empty, and returns all elements.
+ * The model knows only dequeues, so a drain becomes one dequeue for each element. They are sequential, unless other
+ * clients were active or the elements are a set. In those cases they are concurrent, each in a process of its own.
  */
 class Drains implements Transform {
   readonly #open = new Map<Operation['process'], Drain>();
@@ -117,9 +117,9 @@ class Drains implements Transform {
   readonly #dequeues = new Map<Operation, readonly Operation[]>();
   #drains = 0;
   /** How many entries the conversion has added to the history. */
-  #added = 0;
-  #process = PROCESSES_FROM;
-  doubt: string | undefined;
+  #addedEntries = 0;
+  #nextProcess = FIRST_SYNTHETIC_PROCESS;
+  whyUnsureOfPass: string | undefined;
 
   get hints(): readonly string[] {
     if (this.#drains === 0) return [];
@@ -128,14 +128,14 @@ class Drains implements Transform {
 
   async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
-      const isUntouched = this.#open.size === 0 && this.#added === 0 && batch.every(({ f }) => f !== 'drain');
-      yield isUntouched ? batch : batch.flatMap((entry) => this.#take(entry));
+      const isUntouched =
+        this.#open.size === 0 && this.#addedEntries === 0 && batch.every(({ f }) => f !== 'drain');
+      yield isUntouched ? batch : batch.flatMap((entry) => this.#process(entry));
     }
     for (const { invoked } of this.#open.values()) throw crashedDrainError(invoked);
   }
 
-  /** Takes an entry, and returns the entries that are ready to be passed on. */
-  #take(entry: Operation): readonly Operation[] {
+  #process(entry: Operation): readonly Operation[] {
     const { process, type, f } = entry;
     if (process !== 'nemesis') {
       for (const [drainer, drain] of this.#open) if (drainer !== process) drain.isShared = true;
@@ -144,7 +144,7 @@ class Drains implements Transform {
     }
     this.#held.push(entry);
     if (this.#open.size > 0) return [];
-    const entries = this.#held.flatMap((held) => this.#numbered(held));
+    const entries = this.#held.flatMap((held) => this.#expandAndRenumber(held));
     this.#held = [];
     this.#dequeues.clear();
     return entries;
@@ -157,35 +157,37 @@ class Drains implements Transform {
     this.#open.delete(completion.process);
     this.#drains += 1;
     if (completion.type === 'info') throw crashedDrainError(invoked);
-    // The last dequeue found nothing.
-    const found = completion.type === 'fail' ? [] : [...getDrainedElements(completion), null];
-    const first = this.#process;
+    const drained = completion.type === 'fail' ? undefined : getDrainedElements(completion);
+    // A successful drain ends with a dequeue that finds the queue empty.
+    const elements = drained === undefined ? [] : [...drained, null];
+    const hasSeveral = drained !== undefined && drained.length > 1;
     const isList = Array.isArray(completion.value);
-    const isShared = drain.isShared || (!isList && found.length > 2);
-    if (isShared) this.#process += found.length;
-    if (isShared && isList && found.length > 2) {
-      this.doubt ??=
+    const isConcurrent = drain.isShared || (!isList && hasSeveral);
+    const first = this.#nextProcess;
+    if (isConcurrent) this.#nextProcess += elements.length;
+    if (isConcurrent && isList && hasSeveral) {
+      this.whyUnsureOfPass ??=
         `Other clients used the queue during the drain at operation ${invoked.index}, so the order of its elements ` +
         'could not be checked. Drain with one client after all others have stopped, record each dequeue, or use ' +
         '--checker total-queue, which needs no order.';
     }
-    const parts = found.map((value, place) => {
-      const part = { f: 'dequeue', ...(isShared && { process: first + place }) };
+    const parts = elements.map((value, position) => {
+      const part = { f: 'dequeue', ...(isConcurrent && { process: first + position }) };
       return [
         { ...invoked, ...part, value: null },
         { ...completion, ...part, value },
       ] as const;
     });
-    this.#dequeues.set(invoked, isShared ? parts.map(([invocation]) => invocation) : []);
-    this.#dequeues.set(completion, isShared ? parts.map(([, answer]) => answer) : parts.flat());
+    this.#dequeues.set(invoked, isConcurrent ? parts.map(([invocation]) => invocation) : []);
+    this.#dequeues.set(completion, isConcurrent ? parts.map(([, response]) => response) : parts.flat());
   }
 
-  #numbered(entry: Operation): readonly Operation[] {
+  #expandAndRenumber(entry: Operation): readonly Operation[] {
     const dequeues = this.#dequeues.get(entry);
-    const start = entry.index + this.#added;
-    if (dequeues === undefined) return [this.#added === 0 ? entry : { ...entry, index: start }];
-    this.#added += dequeues.length - 1;
-    return dequeues.map((dequeue, place) => ({ ...dequeue, index: start + place }));
+    const start = entry.index + this.#addedEntries;
+    if (dequeues === undefined) return [this.#addedEntries === 0 ? entry : { ...entry, index: start }];
+    this.#addedEntries += dequeues.length - 1;
+    return dequeues.map((dequeue, position) => ({ ...dequeue, index: start + position }));
   }
 }
 

@@ -1,7 +1,6 @@
 /**
  * A store with versions returns a register's value inside a map or a list, such as `{"value": "b", "version": 2}`. The
- * checks take a write's value from its request, which is all that a write that timed out has. So no such read matches
- * a write, and a correct store looks wrong.
+ * checks compare that with the bare value that a write requested, so no read matches, and a correct store fails.
  */
 import { canonical, type Json } from '../../../base/json.ts';
 import type { Call } from '../../../history/operation.ts';
@@ -32,7 +31,7 @@ export function findWrapping(writes: readonly Access[], reads: readonly Access[]
       },
     ),
   );
-  // Versions count like the values of many workloads, so in a tie the name decides.
+  // Versions and written values are often both 1, 2, 3…, so both parts may match. The part named `value` then wins.
   const best = [...Map.groupBy(matches, ({ part }) => part).values()]
     .sort((a, b) => b.length - a.length || Number(b[0].part === 'value') - Number(a[0].part === 'value'))
     .at(0);

@@ -12,7 +12,7 @@ import { Receiver } from './receiver.ts';
 import type { PodState } from './status.ts';
 
 /** How often the log of an ended pod is read before its results count as lost. */
-const LAST_READINGS_MAX = 3;
+const READS_AFTER_END_MAX = 3;
 /** A read of an ended pod's log counts as hung after this much silence. That happens when its node is gone. */
 const SILENCE_MS_MAX = 20_000;
 /** The longest delay before Kubernetes reports a pod's end. A log that closed earlier than that was cut off. */
@@ -23,8 +23,8 @@ export class Attempt {
   readonly receiver: Receiver;
   readonly #kubectl: Kubectl;
   #reading: { readonly stop: AbortController; lastLineAt: number } | undefined;
-  #lastReadings = 0;
-  /** The last time when the pod's log was known to be completely read. */
+  #readsAfterEnd = 0;
+  /** The last time when the log was known to be completely read, or -Infinity while it may have unread frames. */
   #caughtUpAt = -Infinity;
   #endedAt: number | undefined;
   #isGone = false;
@@ -53,7 +53,7 @@ export class Attempt {
     if (this.receiver.isWhole) return true;
     if (this.#endedAt === undefined || this.#reading !== undefined) return false;
     const isRead =
-      this.#lastReadings >= LAST_READINGS_MAX || (this.#lastReadings > 0 && this.#isKilledAndRead);
+      this.#readsAfterEnd >= READS_AFTER_END_MAX || (this.#readsAfterEnd > 0 && this.#wasKilledAndFullyRead);
     return isRead || this.#isGone || !this.state.hasStarted;
   }
 
@@ -64,7 +64,7 @@ export class Attempt {
   }
 
   /** A killed pod sends no last frame. Its results are all there if its log was read without a gap until it died. */
-  get #isKilledAndRead(): boolean {
+  get #wasKilledAndFullyRead(): boolean {
     return this.isDisrupted && this.#caughtUpAt >= (this.#endedAt ?? Infinity) - REPORT_DELAY_MS_MAX;
   }
 
@@ -73,12 +73,12 @@ export class Attempt {
     const { name, reason } = this.state;
     if (reason === 'OOMKilled' && this.isDisrupted)
       return `the pod ${name} ran out of memory. Give it more memory in --pod-template`;
-    if (this.receiver.isWhole || this.#isKilledAndRead || this.#neverSent) return undefined;
+    if (this.receiver.isWhole || this.#wasKilledAndFullyRead || this.#failedBeforeSending) return undefined;
     return `results of the pod ${name} were lost or corrupted in its log, which is how results are collected`;
   }
 
   /** Whether the pod failed before it sent any result. It is not replaced, so its shard counts as missing. */
-  get #neverSent(): boolean {
+  get #failedBeforeSending(): boolean {
     return !this.isDisrupted && this.state.exitCode !== EXIT.valid && this.receiver.counts.lines === 0;
   }
 
@@ -98,8 +98,10 @@ export class Attempt {
   update(state: PodState | undefined): void {
     if (this.#error !== undefined) throw this.#error;
     const now = performance.now();
-    if (state === undefined) this.#isGone = true;
-    else {
+    if (state === undefined) {
+      this.#isGone = true;
+    } else {
+      // A pod has no log before it starts, so nothing is unread until then.
       if (!state.hasStarted) this.#caughtUpAt = now;
       else if (!this.state.hasStarted) this.#caughtUpAt = -Infinity;
       this.state = state;
@@ -107,8 +109,10 @@ export class Attempt {
     if (state === undefined || state.hasEnded) this.#endedAt ??= now;
     if (this.#reading === undefined) {
       if (this.state.hasStarted && !this.isSettled) void this.#read();
-    } else if (now - Math.max(this.#reading.lastLineAt, this.#endedAt ?? now) > SILENCE_MS_MAX)
-      this.#reading.stop.abort();
+    } else if (this.#endedAt !== undefined) {
+      const silentMs = now - Math.max(this.#reading.lastLineAt, this.#endedAt);
+      if (silentMs > SILENCE_MS_MAX) this.#reading.stop.abort();
+    }
   }
 
   /** Stops reading, and keeps what has arrived. */
@@ -118,8 +122,9 @@ export class Attempt {
   }
 
   async #read(): Promise<void> {
-    const reading = (this.#reading = { stop: new AbortController(), lastLineAt: performance.now() });
-    const take = (line: string): void => {
+    const reading = { stop: new AbortController(), lastLineAt: performance.now() };
+    this.#reading = reading;
+    const onLine = (line: string): void => {
       reading.lastLineAt = performance.now();
       if (line.startsWith(FRAME_MARK)) this.#caughtUpAt = -Infinity;
       try {
@@ -129,10 +134,10 @@ export class Attempt {
         reading.stop.abort();
       }
     };
-    if (this.#endedAt !== undefined) this.#lastReadings++;
+    if (this.#endedAt !== undefined) this.#readsAfterEnd++;
     this.receiver.rewind();
     const args = ['logs', this.state.name, `--container=${CONTAINER}`, '--follow'];
-    const { ok } = await this.#kubectl.follow(args, take, reading.stop.signal);
+    const { ok } = await this.#kubectl.follow(args, onLine, reading.stop.signal);
     if (ok && this.receiver.isCaughtUp) this.#caughtUpAt = performance.now();
     this.#reading = undefined;
   }

@@ -20,17 +20,17 @@ const ERROR_MS_MAX = 30_000;
 const NO_PODS_MS = 3000;
 const REMOVAL_MS_MAX = (GRACE_SECONDS + 30) * 1000;
 
-const PULL = 'Check --image, push the image, or add imagePullSecrets with --pod-template';
-const TEMPLATE = 'Adapt the pods to your cluster with --pod-template';
+const IMAGE_REMEDY = 'Check --image, push the image, or add imagePullSecrets with --pod-template';
+const TEMPLATE_REMEDY = 'Adapt the pods to your cluster with --pod-template';
 /** Remedies for errors that waiting does not fix, by Kubernetes's reason code. */
 const REMEDIES: Readonly<Partial<Record<string, string>>> = {
-  ErrImagePull: PULL,
-  ImagePullBackOff: PULL,
-  ErrImageNeverPull: PULL,
-  InvalidImageName: PULL,
-  CreateContainerConfigError: TEMPLATE,
-  CreateContainerError: TEMPLATE,
-  FailedCreate: TEMPLATE,
+  ErrImagePull: IMAGE_REMEDY,
+  ImagePullBackOff: IMAGE_REMEDY,
+  ErrImageNeverPull: IMAGE_REMEDY,
+  InvalidImageName: IMAGE_REMEDY,
+  CreateContainerConfigError: TEMPLATE_REMEDY,
+  CreateContainerError: TEMPLATE_REMEDY,
+  FailedCreate: TEMPLATE_REMEDY,
 };
 
 export interface FollowOptions {
@@ -62,8 +62,8 @@ export class Follower {
   readonly #attempts = new Map<string, Attempt>();
   readonly #reported = new Set<Attempt>();
   readonly #begun = performance.now();
-  #respondedAt = this.#begun;
-  #runningAt = this.#begun;
+  #lastResponseAt = this.#begun;
+  #lastRunningAt = this.#begun;
   /** The last time when no error in REMEDIES kept the pods from starting. */
   #lastErrorFreeAt = this.#begun;
   #obstacle: Obstacle | undefined;
@@ -79,7 +79,7 @@ export class Follower {
   }
 
   /** How the pods' code differs from the submitter's; undefined if it does not. */
-  get foreign(): string | undefined {
+  get imageMismatch(): string | undefined {
     const headers = this.attempts.flatMap(({ receiver }) => receiver.header ?? []);
     return headers.map(this.#job.whyForeign).find((why) => why !== undefined);
   }
@@ -93,9 +93,9 @@ export class Follower {
     while (!signal.aborted) {
       await sleep(pollMs, signal);
       const state = await this.#poll();
-      if (this.#ended === shards || this.foreign !== undefined) return;
+      if (this.#endedShardCount === shards || this.imageMismatch !== undefined) return;
       if (state === undefined) {
-        if (performance.now() - this.#respondedAt < startTimeoutMs) continue;
+        if (performance.now() - this.#lastResponseAt < startTimeoutMs) continue;
         throw new HarnessError(`the cluster has stopped responding: ${this.#pollError ?? ''}`);
       }
       if (!state.exists) throw new HarnessError(`somebody else has deleted the job ${name}`);
@@ -138,9 +138,9 @@ export class Follower {
   losses(): Map<number, string> {
     const losses = new Map<number, string>();
     for (const [shard, attempts] of Map.groupBy(this.attempts, ({ state }) => state.shard)) {
-      const hasUnseen = attempts.some(({ state }) => state.predecessors >= attempts.length);
+      const hasUnseenPod = attempts.some(({ state }) => state.predecessors >= attempts.length);
       const loss = attempts.find((attempt) => attempt.loss !== undefined)?.loss;
-      if (loss !== undefined || hasUnseen)
+      if (loss !== undefined || hasUnseenPod)
         losses.set(shard, loss ?? 'one of its pods was gone before its log was read');
     }
     return losses;
@@ -151,17 +151,17 @@ export class Follower {
     const sum = (count: 'runs' | 'failures'): number =>
       attempts.reduce((total, { receiver }) => total + receiver.counts[count], 0);
     const running = attempts.filter(({ isRunning }) => isRunning).length;
-    const hindrance = this.#pollError ?? this.#obstacle?.message ?? this.#obstacle?.reason;
+    const waitReason = this.#pollError ?? this.#obstacle?.message ?? this.#obstacle?.reason;
     return [
       formatDuration(performance.now() - this.#begun),
-      `${this.#ended} of ${plural(this.#job.shards, 'shard')} ended, ${running} running`,
+      `${this.#endedShardCount} of ${plural(this.#job.shards, 'shard')} ended, ${running} running`,
       `${plural(sum('runs'), 'run')}, ${sum('failures')} failed`,
-      ...(hindrance === undefined || this.#isRemoving ? [] : [`waiting: ${hindrance}`]),
+      ...(waitReason === undefined || this.#isRemoving ? [] : [`waiting: ${waitReason}`]),
     ].join('; ');
   }
 
   /** The number of shards that need no further pod, and whose pods have all been read. */
-  get #ended(): number {
+  get #endedShardCount(): number {
     return [...Map.groupBy(this.attempts, ({ state }) => state.shard).values()].filter(
       (attempts) =>
         attempts.every(({ isSettled }) => isSettled) && attempts.some(({ isDisrupted }) => !isDisrupted),
@@ -174,7 +174,7 @@ export class Follower {
     const state = await fetchJobState(kubectl, name);
     this.#pollError = typeof state === 'string' ? state : undefined;
     if (typeof state === 'string') return undefined;
-    this.#respondedAt = performance.now();
+    this.#lastResponseAt = performance.now();
     const pods = new Map(state.pods.map((pod) => [pod.name, pod]));
     for (const pod of state.pods) {
       if (!this.#attempts.has(pod.name))
@@ -205,18 +205,21 @@ export class Follower {
   async #checkStart(): Promise<void> {
     const { kubectl, startTimeoutMs } = this.#job;
     const now = performance.now();
-    if (this.attempts.some(({ isWaiting, isSettled }) => !isWaiting && !isSettled)) this.#runningAt = now;
-    const obstacle = (this.#obstacle = this.#runningAt === now ? undefined : await this.#findObstacle());
+    const isAnyActive = this.attempts.some(({ isWaiting, isSettled }) => !isWaiting && !isSettled);
+    if (isAnyActive) this.#lastRunningAt = now;
+    const obstacle = isAnyActive ? undefined : await this.#findObstacle();
+    this.#obstacle = obstacle;
     const remedy = REMEDIES[obstacle?.reason ?? ''];
     // After one pod has started, image and template are known to be right.
     if (remedy === undefined || this.attempts.some(({ state }) => state.hasStarted))
       this.#lastErrorFreeAt = now;
-    if (now - this.#runningAt < startTimeoutMs && now - this.#lastErrorFreeAt < ERROR_MS_MAX) return;
+    if (now - this.#lastRunningAt < startTimeoutMs && now - this.#lastErrorFreeAt < ERROR_MS_MAX) return;
     const { name = this.#job.name, reason = 'no reason given', message } = obstacle ?? {};
     const why = `${reason}: ${message ?? (await fetchLastWarning(kubectl, name)) ?? 'Kubernetes gave no details'}`;
     if (remedy !== undefined) throw new UsageError(`the pods cannot start. ${why}\n${remedy}`);
     throw new HarnessError(
-      `no pod has run for ${formatDuration(startTimeoutMs)}. ${why}\n${TEMPLATE}, or wait longer with --start-timeout`,
+      `no pod has run for ${formatDuration(startTimeoutMs)}. ${why}\n` +
+        `${TEMPLATE_REMEDY}, or wait longer with --start-timeout`,
     );
   }
 
@@ -224,7 +227,7 @@ export class Follower {
     const { kubectl, name } = this.#job;
     const waiting = this.attempts.filter(({ isWaiting }) => isWaiting).map(({ state }) => state);
     if (waiting.length > 0) return waiting.find(({ reason = '' }) => reason in REMEDIES) ?? waiting[0];
-    if (performance.now() - this.#runningAt < NO_PODS_MS) return undefined;
+    if (performance.now() - this.#lastRunningAt < NO_PODS_MS) return undefined;
     const message = await fetchLastWarning(kubectl, name);
     if (message === undefined) return undefined;
     // An exceeded quota is not a lasting error, because other jobs may free it.

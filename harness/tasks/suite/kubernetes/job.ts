@@ -27,34 +27,34 @@ export async function runJob(job: Job, observer: TerminalObserver, signal: Abort
     observer.watch((columns) => follower.progress().slice(0, columns));
   };
   const follower = new Follower({ ...job, say });
-  let stopped: Error | undefined;
+  let stopError: Error | undefined;
   await submit(kubectl, job);
   try {
     say(
       `submitted the job ${name} with ${plural(shards, 'shard')} to ${kubectl.context}/${kubectl.namespace}`,
     );
-    await follower.follow(signal).catch((error: unknown) => (stopped = error as Error));
+    await follower.follow(signal).catch((error: unknown) => (stopError = error as Error));
     say(`deleting the job ${name}`);
-    await follower.remove().catch((error: unknown) => (stopped ??= error as Error));
+    await follower.remove().catch((error: unknown) => (stopError ??= error as Error));
   } finally {
     observer.end();
   }
   const { attempts } = follower;
   if (attempts.every(({ receiver }) => receiver.counts.lines === 0)) {
-    const error = stopped ?? findStartError(attempts);
+    const error = stopError ?? findStartError(attempts);
     if (error !== undefined) throw error;
   }
   const losses = follower.losses();
-  cutOff(directory, [...losses.keys()]);
+  markIncomplete(directory, [...losses.keys()]);
   const leftOut = attempts.reduce((sum, { receiver }) => sum + (receiver.end?.leftOut ?? 0), 0);
-  const { foreign } = follower;
+  const { imageMismatch } = follower;
   const troubles = attempts.flatMap(({ state, trouble }) =>
     trouble === undefined ? [] : `Shard ${state.shard}: ${trouble}`,
   );
   return {
     problems: [
-      ...(foreign === undefined ? [] : [`Wrong image: ${foreign}.`]),
-      ...(stopped === undefined ? [] : [`The job was stopped early: ${stopped.message}.`]),
+      ...(imageMismatch === undefined ? [] : [`Wrong image: ${imageMismatch}.`]),
+      ...(stopError === undefined ? [] : [`The job was stopped early: ${stopError.message}.`]),
       ...[...losses].map(([shard, loss]) => `Shard ${shard} is incomplete: ${loss}.`),
       ...troubles,
     ],
@@ -96,7 +96,7 @@ function findStartError(attempts: readonly Attempt[]): Error | undefined {
 }
 
 /** Removes the last line from every journal of these shards, so that no merge treats them as complete. */
-function cutOff(directory: string, shards: readonly number[]): void {
+function markIncomplete(directory: string, shards: readonly number[]): void {
   if (shards.length === 0) return;
   for (const file of findJournals(directory)) {
     try {

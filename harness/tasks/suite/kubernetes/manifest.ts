@@ -23,8 +23,8 @@ export const REPLACEMENTS_MAX = 3;
 /** Time for a deleted pod to end its runs and send them. */
 export const GRACE_SECONDS = 60;
 /** How long a finished job stays if its submitter has died. */
-const KEPT_SECONDS = 900;
-const USER = 65_532;
+const FINISHED_JOB_TTL_SECONDS = 900;
+const POD_UID = 65_532;
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -113,14 +113,14 @@ export function jobManifest(request: JobRequest): Fields {
         ],
       },
       activeDeadlineSeconds: Math.ceil(deadlineMs / 1000),
-      ttlSecondsAfterFinished: KEPT_SECONDS,
-      template: overlay(overlay({ spec: podSpec(request) }, template), { metadata: { labels } }),
+      ttlSecondsAfterFinished: FINISHED_JOB_TTL_SECONDS,
+      template: overlay(overlay({ spec: createPodSpec(request) }, template), { metadata: { labels } }),
     },
   };
 }
 
-function podSpec({ image, shards, suite, durations, template }: JobRequest): Fields {
-  const share = { resourceFieldRef: { resource: 'requests.cpu', divisor: '1m' } };
+function createPodSpec({ image, shards, suite, durations, template }: JobRequest): Fields {
+  const requestedMillicores = { resourceFieldRef: { resource: 'requests.cpu', divisor: '1m' } };
   const container = {
     name: CONTAINER,
     image,
@@ -128,7 +128,7 @@ function podSpec({ image, shards, suite, durations, template }: JobRequest): Fie
     args: ['pod', String(shards), '--', ...suite].map(escapeDollars),
     env: [
       { name: 'HOME', value: '/tmp' },
-      { name: VARIABLES.millicores, valueFrom: share },
+      { name: VARIABLES.millicores, valueFrom: requestedMillicores },
       ...(durations === undefined ? [] : [{ name: VARIABLES.durations, value: escapeDollars(durations) }]),
     ],
     // Our requests could exceed the user's limits, so the user's resources replace ours as a whole.
@@ -149,8 +149,8 @@ function podSpec({ image, shards, suite, durations, template }: JobRequest): Fie
     shareProcessNamespace: true,
     securityContext: {
       runAsNonRoot: true,
-      runAsUser: USER,
-      runAsGroup: USER,
+      runAsUser: POD_UID,
+      runAsGroup: POD_UID,
       seccompProfile: { type: 'RuntimeDefault' },
     },
     volumes: [{ name: 'tmp', emptyDir: {} }],

@@ -34,11 +34,11 @@ function prepareArguments(shards: string, scratch: string): string[] {
     throw new UsageError('`pod` is for the pods of a job; start one with `splitbrain suite --kubernetes`');
   // A pod sees all cores of its node, but can count only on those that it has requested.
   const jobs = Math.max(1, Math.floor(Number(process.env[VARIABLES.millicores] ?? 0) / 1000));
-  const own = [`--shard=${Number(index) + 1}/${shards}`, `--jobs=${jobs}`];
+  const flags = [`--shard=${Number(index) + 1}/${shards}`, `--jobs=${jobs}`];
   const durations = process.env[VARIABLES.durations];
-  if (durations === undefined) return own;
+  if (durations === undefined) return flags;
   writeFileSync(join(scratch, 'durations.json'), durations);
-  return [...own, `--durations=${join(scratch, 'durations.json')}`];
+  return [...flags, `--durations=${join(scratch, 'durations.json')}`];
 }
 
 async function runShard(args: readonly string[], store: string): Promise<number> {
@@ -64,6 +64,7 @@ async function runShard(args: readonly string[], store: string): Promise<number>
   // The suite's own children may outlive it and keep its pipes open.
   const closed = once(suite, 'close');
   const [code, signal] = (await once(suite, 'exit')) as [number | null, string | null];
+  // A signal that arrives after the suite has exited must not change its exit code.
   const { by } = stopped;
   await Promise.race([closed, once(AbortSignal.timeout(1000), 'abort')]);
   clearInterval(timer);

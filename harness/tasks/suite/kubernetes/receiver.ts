@@ -25,9 +25,9 @@ export class Receiver {
   readonly counts = { lines: 0, runs: 0, failures: 0, ends: 0 };
   readonly #store: string;
   /** The number of the first frame that has not been written. */
-  #next = 0;
+  #nextNumber = 0;
   /** Frames that arrived while an earlier one is still missing, by number. */
-  readonly #early = new Map<number, Frame>();
+  readonly #pending = new Map<number, Frame>();
   #reading = { newest: -1, endsDamaged: false, plainLines: [] as string[] };
 
   constructor(store: string) {
@@ -36,13 +36,13 @@ export class Receiver {
 
   /** Whether every frame has arrived, up to the last one. */
   get isWhole(): boolean {
-    return this.end !== undefined && this.#early.size === 0;
+    return this.end !== undefined && this.#pending.size === 0;
   }
 
   /** Whether the current read has caught up with all earlier ones, with no frame missing. */
   get isCaughtUp(): boolean {
     const { newest, endsDamaged } = this.#reading;
-    return this.#early.size === 0 && newest === this.#next - 1 && !endsDamaged;
+    return this.#pending.size === 0 && newest === this.#nextNumber - 1 && !endsDamaged;
   }
 
   /** The last lines of plain output in the pod's log, without the frames. */
@@ -66,16 +66,20 @@ export class Receiver {
     if (frame === undefined) return;
     reading.newest = frame.number;
     if (frame.head.kind === 'end') this.end = frame.head;
-    if (frame.number >= this.#next) this.#early.set(frame.number, frame);
-    for (let due = this.#early.get(this.#next); due !== undefined; due = this.#early.get(this.#next)) {
-      this.#write(due);
-      this.#early.delete(this.#next++);
+    if (frame.number >= this.#nextNumber) this.#pending.set(frame.number, frame);
+    for (
+      let next = this.#pending.get(this.#nextNumber);
+      next !== undefined;
+      next = this.#pending.get(this.#nextNumber)
+    ) {
+      this.#write(next);
+      this.#pending.delete(this.#nextNumber++);
     }
   }
 
   /** Writes the frames that still wait for a missing earlier one. They may hold a violation. */
   salvage(): void {
-    for (const frame of [...this.#early.values()].sort((left, right) => left.number - right.number))
+    for (const frame of [...this.#pending.values()].sort((left, right) => left.number - right.number))
       this.#write(frame);
   }
 
@@ -93,8 +97,10 @@ export class Receiver {
       }
     } else if (head.kind === 'run') {
       let offset = 0;
-      for (const { path, bytes } of head.files)
-        this.#writeFile(path, body.subarray(offset, (offset += bytes)), writeFileSync);
+      for (const { path, bytes } of head.files) {
+        this.#writeFile(path, body.subarray(offset, offset + bytes), writeFileSync);
+        offset += bytes;
+      }
     }
   }
 

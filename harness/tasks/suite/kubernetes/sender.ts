@@ -1,10 +1,7 @@
 /**
- * Sends a shard's results into its pod's log while the suite runs, so that a pod that is killed has already delivered
- * what it found.
- *
- * Kubernetes rotates a log at 10 MiB and then shows only the newest part, without an error. So the sender shares out
- * the room. The journal decides the verdict and always goes first. The files of failures follow their lines at once.
- * The files of other runs go last, if there is room.
+ * Sends a shard's results into its pod's log while the suite runs, so that a killed pod has delivered what it found.
+ * Kubernetes rotates a log at 10 MiB and silently drops the older part. So the journal, which decides the verdict, has
+ * priority. The files of failed runs come next, and those of other runs are sent at the end if there is room.
  */
 import { existsSync, fstatSync, readFileSync, readSync, readdirSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -19,10 +16,10 @@ import {
 } from './frames.ts';
 
 /** How full the log may get when sending a run: a new failure, a kept failure with its report, or any run. */
-const SHARE = { failed: 0.4, kept: 0.7, all: 0.9 };
+const LOG_SHARE_MAX = { failed: 0.4, kept: 0.7, all: 0.9 };
 /** Once the journal has used this share, lines without a failure are batched, because batches compress better. */
-const GATHER_SHARE = 0.1;
-const GATHER_MS = 10_000;
+const BATCHING_LOG_SHARE = 0.1;
+const BATCH_MS = 10_000;
 const LOG_BYTES = 10 * 2 ** 20;
 /** The container runtime splits lines into pieces of this size. Each piece adds a timestamp, and at worst JSON. */
 const PIECE = { bytes: 16_384, overhead: 80 };
@@ -36,7 +33,7 @@ export class Sender {
   #usedBytes = 0;
   readonly #journal = { sentBytes: 0, usedBytes: 0, sentAt: 0 };
   /** The run directories that are sent at the end, and whether each has a failure. */
-  readonly #later = new Map<string, boolean>();
+  readonly #deferred = new Map<string, boolean>();
 
   /** `write` gets each line with its line end. */
   constructor(store: string, write: (line: string) => void, logBytes = LOG_BYTES) {
@@ -47,20 +44,26 @@ export class Sender {
 
   /** Whether the suite must stop, because the log has just enough room for its last lines. */
   get isFull(): boolean {
-    return this.#usedBytes > SHARE.all * this.#logBytes;
+    return this.#usedBytes > LOG_SHARE_MAX.all * this.#logBytes;
   }
 
   /** Sends what the suite has written since the last call. */
   sendNew(): void {
     const { usedBytes, sentAt } = this.#journal;
-    this.#sendJournal(usedBytes > GATHER_SHARE * this.#logBytes && performance.now() - sentAt < GATHER_MS);
+    const isBatching =
+      usedBytes > BATCHING_LOG_SHARE * this.#logBytes && performance.now() - sentAt < BATCH_MS;
+    this.#sendJournal(isBatching);
   }
 
   /** Sends the rest, and the last frame. */
   end(code: number, trouble?: string): void {
     this.#sendJournal(false);
-    const later = [...this.#later].sort(([, left], [, right]) => Number(right) - Number(left));
-    const leftOut = later.filter(([directory]) => !this.#sendRun(directory, SHARE.all)).length;
+    const failuresFirst = [...this.#deferred].sort(([, left], [, right]) => Number(right) - Number(left));
+    let leftOut = 0;
+    for (const [directory] of failuresFirst) {
+      const wasSent = this.#sendRun(directory, LOG_SHARE_MAX.all);
+      if (!wasSent) leftOut++;
+    }
     this.#send({ kind: 'end', code, leftOut, trouble }, Buffer.alloc(0));
   }
 
@@ -82,12 +85,10 @@ export class Sender {
     for (const line of parsed) {
       if (line.directory === undefined) continue;
       // A kept failure has been shrunk and has its report, so its directory is sent again.
-      if (
-        isFailureLine(line) &&
-        this.#sendRun(line.directory, line.line === 'run' ? SHARE.failed : SHARE.kept)
-      )
-        this.#later.delete(line.directory);
-      else this.#later.set(line.directory, isFailureLine(line));
+      const share = line.line === 'run' ? LOG_SHARE_MAX.failed : LOG_SHARE_MAX.kept;
+      const wasSent = isFailureLine(line) && this.#sendRun(line.directory, share);
+      if (wasSent) this.#deferred.delete(line.directory);
+      else this.#deferred.set(line.directory, isFailureLine(line));
     }
   }
 

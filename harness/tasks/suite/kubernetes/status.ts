@@ -5,7 +5,7 @@ import type { Kubectl } from '../../../platform/kubectl.ts';
 import type { ContainerStatus } from '../../../external/kubernetes/pod.ts';
 import { CONTAINER, JOB_LABEL } from './manifest.ts';
 
-const PREFIX = 'batch.kubernetes.io/job-';
+const ANNOTATION_PREFIX = 'batch.kubernetes.io/job-';
 
 export interface PodState {
   readonly name: string;
@@ -49,7 +49,7 @@ interface Item extends Explained {
 
 /** The state of the job, or the reason why the cluster did not tell it. */
 export async function fetchJobState(kubectl: Kubectl, name: string): Promise<JobState | string> {
-  const items = await list(kubectl, 'jobs.batch,pods', `--selector=${JOB_LABEL}=${name}`);
+  const items = await fetchItems(kubectl, 'jobs.batch,pods', `--selector=${JOB_LABEL}=${name}`);
   if (typeof items === 'string') return items;
   const job = items.find(({ kind }) => kind === 'Job');
   const ending = job?.status?.conditions?.find(
@@ -61,12 +61,20 @@ export async function fetchJobState(kubectl: Kubectl, name: string): Promise<Job
 
 /** The last warning about a job or a pod. Undefined also for a user who may not read events. */
 export async function fetchLastWarning(kubectl: Kubectl, name: string): Promise<string | undefined> {
-  const events = await list(kubectl, 'events', `--field-selector=involvedObject.name=${name},type=Warning`);
+  const events = await fetchItems(
+    kubectl,
+    'events',
+    `--field-selector=involvedObject.name=${name},type=Warning`,
+  );
   const message = typeof events === 'string' ? undefined : events.at(-1)?.message;
   return message === undefined ? undefined : printable(message);
 }
 
-async function list(kubectl: Kubectl, kinds: string, selector: string): Promise<readonly Item[] | string> {
+async function fetchItems(
+  kubectl: Kubectl,
+  kinds: string,
+  selector: string,
+): Promise<readonly Item[] | string> {
   const { ok, stdout, reason } = await kubectl.call(['get', kinds, selector, '--output=json']);
   if (!ok) return reason;
   const items = attempt(() => [...(JSON.parse(stdout) as { items: Item[] }).items]);
@@ -75,7 +83,9 @@ async function list(kubectl: Kubectl, kinds: string, selector: string): Promise<
 
 function parsePodState({ metadata: { name, annotations = {} }, status = {} }: Item): PodState {
   const { phase, conditions = [], containerStatuses = [], initContainerStatuses = [] } = status;
-  const { running, terminated, waiting } = containerStatuses.find((it) => it.name === CONTAINER)?.state ?? {};
+  const { running, terminated, waiting } =
+    containerStatuses.find((container) => container.name === CONTAINER)?.state ?? {};
+  // Several places may give a reason. The most specific one comes first.
   const { reason, message } =
     [
       conditions.find(({ type, status }) => type === 'DisruptionTarget' && status === 'True'),
@@ -87,8 +97,8 @@ function parsePodState({ metadata: { name, annotations = {} }, status = {} }: It
     ].find((cause) => cause?.reason !== undefined) ?? {};
   return {
     name,
-    shard: Number(annotations[`${PREFIX}completion-index`]) + 1,
-    predecessors: Number(annotations[`${PREFIX}index-failure-count`] ?? 0),
+    shard: Number(annotations[`${ANNOTATION_PREFIX}completion-index`]) + 1,
+    predecessors: Number(annotations[`${ANNOTATION_PREFIX}index-failure-count`] ?? 0),
     hasStarted: running !== undefined || terminated !== undefined,
     hasEnded: terminated !== undefined || phase === 'Failed' || phase === 'Succeeded',
     exitCode: terminated?.exitCode,

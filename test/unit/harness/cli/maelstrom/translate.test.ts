@@ -119,10 +119,10 @@ describe("Maelstrom's flags", () => {
   });
 
   it('should know the flags that have no effect', () => {
-    const idle = (line: string): string => Object.keys(parse(line).idle).join();
-    assert.equal(idle('-w txn-list-append --latency 1 --nemesis partition'), 'topology');
+    const unusedFlagNotes = (line: string): string => Object.keys(parse(line).unusedFlagNotes).join();
+    assert.equal(unusedFlagNotes('-w txn-list-append --latency 1 --nemesis partition'), 'topology');
     assert.equal(
-      idle('-w kafka --node-count 1 --nemesis partition'),
+      unusedFlagNotes('-w kafka --node-count 1 --nemesis partition'),
       'topology,consistencyModels,maxTxnLength,nodes,latencyDist,nemesisInterval,nemesis',
     );
   });
