@@ -26,16 +26,17 @@ import { linesBefore } from './splits.ts';
 import { Inputs, spillsOf, type InputParts } from './task/inputs.ts';
 import type { Given } from './task/io.ts';
 
-/** After an interruption, the deadline of a task is this many times as long on that worker. */
-const PATIENCE = 4;
+/** A task that was interrupted on a worker gets this many times its deadline when it runs there again. */
+const INTERRUPTED_DEADLINE_FACTOR = 4;
+/** The rerun that finds the function to blame must get at least as far as the run that was stopped. */
+const BLAME_DEADLINE_FACTOR = 2;
 
 export interface WorkerParts extends InputParts, Pick<NodeContext, 'log'> {
   readonly functions: NodeFunctions;
-  /** The data for a replay of the driver. Undefined if the master does not send it. */
+  /** Fetches the data for a replay of the driver. Undefined if the master does not send it. */
   replay(): Promise<Replay | undefined>;
-  /** The job's tasks that were interrupted on this worker. */
+  /** The job's tasks that were interrupted on this worker, as `stage/task`. */
   readonly interrupted: Set<string>;
-  /** Whether the master has said that the job is over. */
   hasEnded(): boolean;
   /** Called for each file that the task writes before its end. */
   wrote(): void;
@@ -50,8 +51,7 @@ export class Attempt {
   #shuffleFiles = 0;
   #spills = 0;
   #pauses = 0;
-  /** The task's latest pause. Undefined before the first. */
-  #pause: Extract<TaskStep, { steps: number }> | undefined;
+  #lastPause: Extract<TaskStep, { steps: number }> | undefined;
 
   /** @param stopped if set, this run only finds the function and the record to blame, and writes no output */
   constructor(assignment: Assignment, worker: WorkerParts, stopped?: Stop) {
@@ -72,29 +72,36 @@ export class Attempt {
     }
   }
 
+  /** Calls the task until it ends. Each call returns what the task needs in order to continue. */
   async #work(): Promise<Report | { readonly stopped: Stop }> {
     let given: Given[] = [];
     let replay: Replay | undefined;
     for (;;) {
       const outcome = await this.#call(given, replay);
-      if (outcome.kind !== 'returned') return { stopped: this.#blamed(outcome) };
-      const [step, blocks] = [outcome.value as TaskStep | TaskFailure, outcome.blocks ?? []];
-      if ('failed' in step) return { failed: (await this.#placeOf(step)) + step.failed };
+      if (outcome.kind !== 'returned') return { stopped: this.#findStop(outcome) };
+      const step = outcome.value as TaskStep | TaskFailure;
+      const { blocks = [] } = outcome;
+      if ('failed' in step) return { failed: (await this.#describePlace(step)) + step.failed };
       if ('made' in step) return this.#finish(step, blocks);
-      if ('interrupted' in step) return { stopped: this.#interrupted(step.interrupted) };
-      if ('steps' in step) {
-        [this.#pause, given, replay] = [step, [], undefined];
-        this.#pauses++;
-        if (this.#pauses === 1 && rarely('lose a paused task')) this.#forget();
-        if (this.#worker.hasEnded()) throw new Lost('the job has ended');
-        if ('read' in step) given.push(await this.#inputs.read(step.read));
-        else {
-          await this.#write(step.write, blocks);
-          this.#worker.wrote();
-        }
-      } else if (step.missing === 'state') throw new Lost('the thread of the paused task has ended');
-      else if (step.missing === 'replay') replay = await this.#replay();
-      else for (const input of step.missing) given.push(await this.#inputs.read(input));
+      if ('interrupted' in step) return { stopped: this.#handleInterruption(step.interrupted) };
+      if ('missing' in step) {
+        if (step.missing === 'state') throw new Lost('the thread of the paused task has ended');
+        if (step.missing === 'replay') replay = await this.#replay();
+        else for (const input of step.missing) given.push(await this.#inputs.read(input));
+        continue;
+      }
+      // The task has paused. It keeps its state, so the next call does not need the earlier inputs or the replay.
+      given = [];
+      replay = undefined;
+      this.#lastPause = step;
+      this.#pauses++;
+      if (this.#pauses === 1 && rarely('lose a paused task')) this.#forgetPausedTask();
+      if (this.#worker.hasEnded()) throw new Lost('the job has ended');
+      if ('read' in step) given.push(await this.#inputs.read(step.read));
+      else {
+        await this.#write(step.write, blocks);
+        this.#worker.wrote();
+      }
     }
   }
 
@@ -106,20 +113,18 @@ export class Attempt {
       ...(replay && { replay }),
       ...(this.#stopped && { stopped: this.#stopped }),
     };
-    const patience = this.#worker.interrupted.has(`${stage}/${task}`) ? PATIENCE : 1;
-    const limitMs = (deadlineMs ?? Infinity) * patience * (this.#stopped === undefined ? 1 : 2);
-    return await this.#worker.functions.run(
-      'task',
-      { value, blocks: given.flatMap(({ blocks }) => blocks) },
-      limitMs,
-    );
+    let limitMs = deadlineMs ?? Infinity;
+    if (this.#worker.interrupted.has(`${stage}/${task}`)) limitMs *= INTERRUPTED_DEADLINE_FACTOR;
+    if (this.#stopped !== undefined) limitMs *= BLAME_DEADLINE_FACTOR;
+    const blocks = given.flatMap((input) => input.blocks);
+    return await this.#worker.functions.run('task', { value, blocks }, limitMs);
   }
 
   /**
-   * A call is interrupted if it takes much real time, but less processor time than its deadline. The first time, a busy
-   * or paused machine is the likely cause. The second time counts as a missed deadline, so that an endless loop ends.
+   * A call is interrupted if it takes much real time, but less CPU time than its deadline. The first time, a busy or
+   * paused machine is the likely cause. The second time counts as a missed deadline, so that an endless loop ends.
    */
-  #interrupted(steps: number): Stop {
+  #handleInterruption(steps: number): Stop {
     const { stage, task, deadlineMs } = this.#assignment;
     const { interrupted } = this.#worker;
     if (!interrupted.has(`${stage}/${task}`)) {
@@ -127,12 +132,12 @@ export class Attempt {
       throw new Lost('the task was interrupted');
     }
     const error = `did not end within ${formatDuration(deadlineMs ?? Infinity)}`;
-    return this.#blamed({ kind: 'timed-out', steps: steps - (this.#pause?.steps ?? 0), error });
+    return this.#findStop({ kind: 'timed-out', steps: steps - (this.#lastPause?.steps ?? 0), error });
   }
 
-  /** Where a function of the job was stopped. Throws a JobError if the cause is another one. */
-  #blamed({ kind, steps, error }: Stop & { readonly kind: string }): Stop {
-    const { steps: before = 0, strain } = this.#pause ?? {};
+  /** Returns the step at which the runner stopped one of the job's functions. Throws a JobError if none was running. */
+  #findStop({ kind, steps, error }: Stop & { readonly kind: string }): Stop {
+    const { steps: before = 0, strain } = this.#lastPause ?? {};
     if (kind === 'out-of-memory' && strain !== undefined) throw new JobError(`${strain} (the task ${error})`);
     // An odd count of steps means that a function of the job was running (user-code.ts).
     if (steps % 2 === 1 && this.#stopped === undefined) return { steps: before + steps, error };
@@ -142,7 +147,7 @@ export class Attempt {
   }
 
   /** `path:line: `, if a line of the job's input caused the failure. */
-  async #placeOf({ place }: TaskFailure): Promise<string> {
+  async #describePlace({ place }: TaskFailure): Promise<string> {
     if (place === undefined || place.split.path.startsWith(`${SCRATCH}/`)) return '';
     const before = await linesBefore(this.#worker.files, place.split).catch(throwAsLost);
     return `${place.split.path}:${before + place.line}: `;
@@ -167,8 +172,8 @@ export class Attempt {
       return outputs.write(attempt, blocks);
     }
     sometimes(this.#written.length > 0, 'a task writes a second file');
-    const further = this.#written.length === 0 ? '' : `.${padded(this.#written.length)}`;
-    const path = `${SCRATCH}/${job}/part-${padded(task)}-${attempt}${further}`;
+    const suffix = this.#written.length === 0 ? '' : `.${padded(this.#written.length)}`;
+    const path = `${SCRATCH}/${job}/part-${padded(task)}-${attempt}${suffix}`;
     await files.write(path, blocks[0]).catch(throwAsLost);
     this.#written.push({ path, length: blocks[0].length });
   }
@@ -184,15 +189,15 @@ export class Attempt {
   }
 
   #cleanUp(): void {
-    if (this.#pause === undefined) return;
+    if (this.#lastPause === undefined) return;
     const { outputs, log } = this.#worker;
     const { job, attempt } = this.#assignment;
     if (this.#spills > 0) log.info('spilled', { serial: job, attempt, files: this.#spills });
     outputs.remove([spillsOf(this.#assignment)]);
-    this.#forget();
+    this.#forgetPausedTask();
   }
 
-  #forget(): void {
+  #forgetPausedTask(): void {
     void this.#worker.functions.run('forget', { value: [pausedName(this.#assignment)] }, Infinity);
   }
 }

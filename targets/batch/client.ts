@@ -1,8 +1,4 @@
-/**
- * The client of both engines, MapReduce and dataflow. It puts a job's input into the file system, and reads the output
- * from there, as a user would. It does not rely on what the master says was committed. The nodes
- * also serve the file system, whose own client performs all other operations.
- */
+/** The client of both engines. It reads a job's output from the file system, independently of the master. */
 import { completionOf, type ClientFactory, type Completion } from '../../harness/client/client.ts';
 import type { Reply } from '../../harness/cluster/cluster.ts';
 import { messageOf } from '../../harness/base/errors.ts';
@@ -19,12 +15,13 @@ import type { JobStatus } from './protocol.ts';
 /** How long `drain` waits for all jobs to end. After that, it is enough that the oldest one advances. */
 const BACKLOG_MS = 5000;
 
-/** No task of the workloads writes this many files. One that does is taken to be in an endless loop. */
+/** No task of the workloads writes this many files, so a task that does is in an endless loop. */
 const WRITES_MAX = 2000;
 
 const UPLOAD_TRIES = 5;
 
-const OWN = ['submit', 'result', 'drain', 'cancel', 'events'];
+/** The file system's client performs all other operations. */
+const JOB_OPERATIONS = ['submit', 'result', 'drain', 'cancel', 'events'];
 
 /** Asks the master, unless it is given another node. */
 type Call = (path: string, body: JsonObject, node?: NodeId) => Promise<Reply>;
@@ -38,11 +35,11 @@ export const client: ClientFactory = (context) => {
   const files = filesClient(context);
   let inputs = 0;
   let cursor: string | null = null;
-  const drain = drainer(() => context.now());
+  const drain = createDrain(() => context.now());
   return {
     async invoke(invocation, timeoutMs): Promise<Completion> {
       const { f, key, value } = invocation;
-      if (!OWN.includes(f)) return files.invoke(invocation, timeoutMs);
+      if (!JOB_OPERATIONS.includes(f)) return files.invoke(invocation, timeoutMs);
       const deadline = context.now() + timeoutMs;
       const call: Call = (path, body, node = master) =>
         callWhenUp(context, node, path, body, deadline - context.now());
@@ -50,9 +47,9 @@ export const client: ClientFactory = (context) => {
       try {
         if (f === 'drain') return { type: 'ok', value: await drain(call, timeoutMs / 2), node: master };
         if (f === 'result')
-          return { type: 'ok', value: await resultOf(call, id, timeoutMs / 2), node: master };
+          return { type: 'ok', value: await fetchResult(call, id, timeoutMs / 2), node: master };
         if (f === 'events') {
-          const page = (await answerOf(call, 'events', value === null ? {} : { after: cursor })) as Page;
+          const page = (await ask(call, 'events', value === null ? {} : { after: cursor })) as Page;
           ({ cursor } = page);
           return { type: 'ok', value: statesIn(page, id), node: master };
         }
@@ -64,7 +61,7 @@ export const client: ClientFactory = (context) => {
         }
         const { lines, layout, ...settings } = value as JsonObject & { readonly layout?: Layout };
         const input = `/input/${context.session}-${++inputs}`;
-        const body = { ...settings, id, input, output: outputOf(id) };
+        const body = { ...settings, id, input, output: outputFolder(id) };
         if (layout !== undefined) {
           await storeInput(call, input, lines as string[], layout, () => context.now() < deadline);
           return completionOf(await submitTwice(call, body), master);
@@ -73,14 +70,14 @@ export const client: ClientFactory = (context) => {
         await new RemoteFiles(call).put(input, [Buffer.from(text)]);
         return completionOf(await call('submit', body), master);
       } catch (error) {
-        // Only `submit` and `cancel` have an effect, and `call` never throws, so the error came before them.
+        // Only `submit` and `cancel` have an effect, and `call` never throws. So neither of them was sent.
         return { type: 'fail', error: messageOf(error), node: master };
       }
     },
   };
 };
 
-async function answerOf(call: Call, path: string, body: JsonObject): Promise<JsonObject> {
+async function ask(call: Call, path: string, body: JsonObject): Promise<JsonObject> {
   const reply = await call(path, body);
   if (reply.kind !== 'answer') throw new Error(reply.error);
   return reply.body as JsonObject;
@@ -95,68 +92,67 @@ async function storeInput(
   hasTime: () => boolean,
 ): Promise<void> {
   const { files, chunks, start, end, isOpen } = layout;
-  const share = <T extends { length: number; slice(from: number, to: number): T }>(
-    all: T,
-    at: number,
-    of: number,
-  ): T => all.slice(Math.floor((at * all.length) / of), Math.floor(((at + 1) * all.length) / of));
   const store = async (file: number): Promise<void> => {
-    const [path, own] = [`${folder}/${file}`, share(lines, file, files)];
-    // An empty last line exists only by its line end.
-    const last = own.length === 0 || (isOpen && own.at(-1) !== '') ? '' : end;
-    const bytes = new TextEncoder().encode(start + own.join(end) + last);
+    const path = `${folder}/${file}`;
+    const fileLines = lines.slice(...evenRange(lines.length, file, files));
+    // `isOpen` omits the last line end, unless the last line is empty and would disappear with it.
+    const omitsLastEnd = fileLines.length === 0 || (isOpen && fileLines.at(-1) !== '');
+    const bytes = new TextEncoder().encode(start + fileLines.join(end) + (omitsLastEnd ? '' : end));
     if (chunks === 1) return new RemoteFiles(call).write(path, bytes);
-    const { upload } = await answerOf(call, 'begin-upload', { path });
+    const { upload } = await ask(call, 'begin-upload', { path });
     for (let chunk = 0, offset = 0; chunk < chunks; chunk++) {
-      const piece = share(bytes, chunk, chunks);
-      await answerOf(call, 'upload', { upload, offset, base64: encode(piece, 'base64') });
+      const piece = bytes.slice(...evenRange(bytes.length, chunk, chunks));
+      await ask(call, 'upload', { upload, offset, base64: encode(piece, 'base64') });
       offset += piece.length;
     }
-    await answerOf(call, 'finish-upload', { upload, path });
+    await ask(call, 'finish-upload', { upload, path });
   };
-  // An upload takes many requests, so it often fails and is tried again. If the path exists, an earlier try has stored
-  // the file.
-  const storeSurely = async (file: number, triesLeft: number): Promise<void> => {
+  // An upload takes many requests, so it often fails. If the path exists, an earlier try has stored the file.
+  const storeWithRetries = async (file: number, triesLeft: number): Promise<void> => {
     try {
       await store(file);
     } catch (error) {
       if (messageOf(error).startsWith('exists:')) return;
       if (triesLeft === 1 || !hasTime()) throw error;
-      await storeSurely(file, triesLeft - 1);
+      await storeWithRetries(file, triesLeft - 1);
     }
   };
-  await Promise.all(Array.from({ length: files }, (_, file) => storeSurely(file, UPLOAD_TRIES)));
+  await Promise.all(Array.from({ length: files }, (_, file) => storeWithRetries(file, UPLOAD_TRIES)));
+}
+
+/** The range of the part with this index, when `length` items are divided into equal parts. */
+function evenRange(length: number, index: number, parts: number): [start: number, end: number] {
+  return [Math.floor((index * length) / parts), Math.floor(((index + 1) * length) / parts)];
 }
 
 /** Sends two copies at once, as a client does that repeats a request. A refusal counts only if both are refused. */
 async function submitTwice(call: Call, body: JsonObject): Promise<Reply> {
-  const { accepted: since } = await answerOf(call, '_/status', {});
+  const { accepted: since } = await ask(call, '_/status', {});
   const replies = await Promise.all([call('submit', { ...body, since }), call('submit', { ...body, since })]);
   return (
     replies.find(({ kind }) => kind === 'answer') ?? replies.find(({ kind }) => kind === 'lost') ?? replies[0]
   );
 }
 
-function outputOf(id: string): string {
+function outputFolder(id: string): string {
   return `/output/${id}`;
 }
 
 /**
- * A drain returns null if no job is running. No fixed wait fits all jobs: the backlog grows with the number of clients,
- * a job can have many stages, and a task with little memory writes hundreds of files. The master runs the oldest job
- * first. So after a while it is enough that this job advances, and the drain returns the jobs that are left. Otherwise
- * it throws. A stuck job is still found, because it becomes the oldest and stays so.
+ * Creates the operation `drain`, which returns null if no job is running. No fixed wait suits every backlog, so after
+ * `BACKLOG_MS` it also succeeds if the oldest job advances, and returns the jobs that are left. Otherwise it throws.
+ * The master runs the oldest job first, so a stuck job becomes the oldest and is found.
  *
- * A job advances if it ends, if it begins a new stage, or if one attempt lasts for the whole wait and writes further
- * files. New attempts do not count, because a job that goes in circles has them too.
+ * A job advances if it ends, begins a new stage, or has an attempt that writes further files during the wait. New
+ * attempts do not count, because a job that repeats its tasks forever has them too.
  */
-function drainer(now: () => number): (call: Call, waitMs: number) => Promise<JsonObject | null> {
+function createDrain(now: () => number): (call: Call, waitMs: number) => Promise<JsonObject | null> {
   let since: number | undefined;
   let seen: { readonly id: string; readonly stage: number } | undefined;
   return async (call, waitMs) => {
     since ??= now();
     const isLate = now() - since >= BACKLOG_MS;
-    const status = (await answerOf(call, '_/status', {})) as MasterStatus;
+    const status = (await ask(call, '_/status', {})) as MasterStatus;
     const { running, oldestStage: stage } = status;
     if (running.length === 0) return null;
     const [id, ...left] = running;
@@ -164,7 +160,7 @@ function drainer(now: () => number): (call: Call, waitMs: number) => Promise<Jso
     seen = { id, stage };
     if (isLate && hasAdvanced) return { left: running };
     if (isLate) {
-      const [before, oldest] = await Promise.all([writesOf(call, status), call('job', { id, waitMs })]);
+      const [before, oldest] = await Promise.all([countWrites(call, status), call('job', { id, waitMs })]);
       if (oldest.kind === 'answer' && (oldest.body as JobStatus).state !== 'running') return { left };
       if (oldest.kind === 'answer' && (await hasWrittenSince(call, before))) return { left: running };
     }
@@ -173,20 +169,18 @@ function drainer(now: () => number): (call: Call, waitMs: number) => Promise<Jso
 }
 
 /** How many files the attempts of the oldest job have written. Attempts that the master has given up are left out. */
-async function writesOf(call: Call, { oldestAttempts }: MasterStatus): Promise<Map<string, number>> {
+async function countWrites(call: Call, { oldestAttempts }: MasterStatus): Promise<Map<string, number>> {
   const workers = [...new Set(Object.values(oldestAttempts))];
   const replies = await Promise.all(workers.map((worker) => call('_/status', {}, worker)));
-  const all = replies.flatMap((reply) =>
-    reply.kind === 'answer'
-      ? Object.entries((reply.body as { writes?: Record<string, number> }).writes ?? {})
-      : [],
-  );
-  return new Map(all.filter(([attempt]) => attempt in oldestAttempts));
+  const writes = replies
+    .filter((reply) => reply.kind === 'answer')
+    .flatMap(({ body }) => Object.entries((body as { writes?: Record<string, number> }).writes ?? {}));
+  return new Map(writes.filter(([attempt]) => attempt in oldestAttempts));
 }
 
 async function hasWrittenSince(call: Call, before: ReadonlyMap<string, number>): Promise<boolean> {
   if (before.size === 0) return false;
-  const after = await writesOf(call, (await answerOf(call, '_/status', {})) as MasterStatus);
+  const after = await countWrites(call, (await ask(call, '_/status', {})) as MasterStatus);
   return [...after].some(
     ([attempt, writes]) => writes > (before.get(attempt) ?? Infinity) && writes <= WRITES_MAX,
   );
@@ -196,28 +190,28 @@ function statesIn({ events }: Page, id: string): string[] {
   return events.filter(({ event, job }) => event === 'job' && job === id).map(({ state }) => state);
 }
 
-async function resultOf(call: Call, id: string, waitMs: number): Promise<JsonObject> {
+async function fetchResult(call: Call, id: string, waitMs: number): Promise<JsonObject> {
   const reply = await call('job', { id, waitMs });
   if (reply.kind === 'refused' && reply.details.unknown === true)
     return {
       state: 'unknown',
-      ...(reply.details.mayBeForgotten === true && { parts: await partsOf(call, id) }),
+      ...(reply.details.mayBeForgotten === true && { parts: await readParts(call, id) }),
     };
   if (reply.kind !== 'answer') throw new Error(reply.error);
   const status = reply.body as JobStatus;
   if (status.state === 'running') throw new Error('the job is running');
-  return { ...status, parts: await partsOf(call, id) };
+  return { ...status, parts: await readParts(call, id) };
 }
 
-/** The output of each committed attempt. A long one goes on in further files, whose names add a dot and a number. */
-async function partsOf(call: Call, id: string): Promise<JsonObject[]> {
+/** Reads the output of each committed attempt. A long output continues in files with a suffix such as `.00001`. */
+async function readParts(call: Call, id: string): Promise<JsonObject[]> {
   const files = new RemoteFiles(call);
-  const byAttempt = Map.groupBy(await files.list(outputOf(id)), ({ path }) =>
+  const byAttempt = Map.groupBy(await files.list(outputFolder(id)), ({ path }) =>
     path.replace(/^.*\/|\.\d+$/g, ''),
   );
-  const parts = Array.from(byAttempt, async ([file, own]) => {
+  const parts = Array.from(byAttempt, async ([file, attemptFiles]) => {
     const pieces: Uint8Array[] = [];
-    for (const { path } of own) for await (const piece of files.get(path)) pieces.push(piece);
+    for (const { path } of attemptFiles) for await (const piece of files.get(path)) pieces.push(piece);
     const lines = Buffer.concat(pieces).toString().split('\n').slice(0, -1);
     return { partition: Number(file.split('-')[1]), file, lines };
   });

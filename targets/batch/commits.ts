@@ -1,9 +1,7 @@
 /**
- * The durable decisions about the tasks of a job: which attempt of each task counts, and the sums of the accumulators.
- * Any number of attempts can succeed, because of backup tasks and repeated stages. The methods `mayCommit`, `revoke`
- * and `count` make sure that each task still counts once.
+ * The durable decisions about a job's tasks: which attempt of each task counts, and the sums of the accumulators.
+ * Backup tasks and repeated stages let several attempts succeed, but each task must count only once.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -44,7 +42,6 @@ export class Commits {
   readonly #stages = new Map<number, StageCommits>();
   readonly #counts = new Map<string, Counters>();
 
-  /** @param record writes a change to the journal */
   constructor(record: (change: CommitChange) => void) {
     this.#record = record;
   }
@@ -84,7 +81,7 @@ export class Commits {
     return true;
   }
 
-  /** The first attempt that succeeds wins, from whichever stage attempt it comes. */
+  /** The first attempt that succeeds wins, even if it belongs to an earlier stage attempt. */
   protected mayCommit({ stage, task }: AttemptId): boolean {
     return !this.tasksOf(stage).has(task);
   }
@@ -96,8 +93,8 @@ export class Commits {
 
   /** Takes back the commits whose output was on a worker's disk and is lost, so that their tasks run again. */
   revoke(isLost: (commit: Commit) => boolean): Commit[] {
-    const all = [...this.#stages.values()].flatMap(({ byName }) => [...byName.values()]);
-    const lost = all.filter((commit) => commit.life !== undefined && isLost(commit));
+    const commits = this.#stages.values().flatMap(({ byName }) => byName.values());
+    const lost = commits.filter((commit) => commit.life !== undefined && isLost(commit)).toArray();
     for (const revoked of lost) this.#change({ revoked });
     return lost;
   }
@@ -106,7 +103,6 @@ export class Commits {
     return this.#stage(stage).byTask;
   }
 
-  /** The committed output of a stage, in the order of its tasks. */
   outputsOf(stage: number): Commit[] {
     return [...this.#stage(stage).byName.values()].sort((a, b) => a.by.task - b.by.task);
   }
@@ -125,6 +121,7 @@ export class Commits {
   }
 
   #stage(number: number): StageCommits {
-    return getOrInsert(this.#stages, number, () => ({ attempts: 0, byTask: new Map(), byName: new Map() }));
+    const create = (): StageCommits => ({ attempts: 0, byTask: new Map(), byName: new Map() });
+    return this.#stages.getOrInsertComputed(number, create);
   }
 }

@@ -1,9 +1,7 @@
 /**
- * Runs a job's driver program, which defines stages and asks for their results in actions.
- *
- * JavaScript cannot send a closure to another node. So every node has the job's module, and replays the driver: earlier
- * actions return their logged results at once, and the first new action stops the replay. The master learns the stages
- * of that action in this way, also after a crash, and a worker gets the closures of its task.
+ * Runs a job's driver program. JavaScript cannot send a closure to another node, so every node has the job's module and
+ * replays the driver: earlier actions return their logged results, and the first new action stops the replay. That
+ * gives the master the stages of that action, even after a crash, and gives a worker the closures of its task.
  */
 import { received, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { Accumulator, DataFile, JobContext } from '../lib/batch-jobs/api.ts';
@@ -19,10 +17,9 @@ import type { TaskIo, Work, Writer } from './task/io.ts';
 import { describeError, type UserCode } from './user-code.ts';
 
 const TASKS_MAX = 10_000;
-/** A driver with more stages is taken to be in an endless loop. */
+/** A driver with more stages is assumed to be in an endless loop. */
 const STAGES_MAX = 1000;
 
-/** What a stage uses to compute one partition. */
 export interface Task {
   readonly job: number;
   readonly partition: number;
@@ -130,7 +127,7 @@ export class Driver {
     return defined.open(task);
   }
 
-  /** Call this whenever a task goes on, because paused tasks take turns and share the accumulators. */
+  /** Call this whenever a task resumes: several paused tasks share the driver, and with it the accumulators. */
   enter({ user }: Task): void {
     this.#user = user;
   }

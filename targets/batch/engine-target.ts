@@ -44,8 +44,9 @@ const jobFailed: Need = {
     succeeded(run, 'result').some(({ value }) => isJsonObject(value) && value.state === 'failed'),
 };
 
-/** @param own the engine's workloads with spills and cancellations */
-export function engineTarget(...own: Workload[]): Omit<DefinedTarget, 'name' | 'summary' | 'nodeModule'> {
+export function engineTarget(
+  ...engineWorkloads: Workload[]
+): Omit<DefinedTarget, 'name' | 'summary' | 'nodeModule'> {
   return {
     nodes: 5,
     nodesMin: 2,
@@ -53,7 +54,7 @@ export function engineTarget(...own: Workload[]): Omit<DefinedTarget, 'name' | '
     mayMiss: () => 0,
     options: { jobsKept: JOBS_KEPT, eventsKept: 500 },
     upOptions: LIMITS,
-    // The checker must know `jobsKept`, so it is not drawn.
+    // The checker must know `jobsKept`, so a search does not vary it.
     searchOptions: {
       ...SEARCHED,
       eventsKept: { least: 1, most: 200 },
@@ -64,7 +65,7 @@ export function engineTarget(...own: Workload[]): Omit<DefinedTarget, 'name' | '
     },
     client,
     // The nodes also serve the requests of the file system.
-    workloads: [batch, ...own, records, files],
+    workloads: [batch, ...engineWorkloads, records, files],
     checkers: [progress],
     claims: [
       safe(

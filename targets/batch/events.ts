@@ -1,7 +1,4 @@
-/**
- * The progress of jobs, as events. Each goes to the log, from which the report is made. The latest ones also stay in
- * memory for clients that follow a job, so both show the same.
- */
+/** The progress of jobs, as events. They go to the log for the report, and the latest stay in memory for clients. */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
@@ -30,22 +27,21 @@ export class Events {
   }
 
   /**
-   * The events after a cursor, as many as fit into an answer. An epoch is one incarnation of the master, and another
-   * epoch's cursor starts at the oldest event.
+   * Returns the events after a cursor, as many as fit into a response. A cursor has the form `epoch/count`, where the
+   * epoch counts the master's starts. A cursor from another epoch starts at the oldest event.
    */
   after(cursor: Json | undefined, epoch: number): JsonObject {
-    const [, from, count] = (typeof cursor === 'string' ? /^(\d+)\/(\d+)$/.exec(cursor) : null) ?? [];
-    const rest = this.#latest.slice(Number(from) === epoch ? Math.max(0, Number(count) - this.#dropped) : 0);
-    if (Number(from) === epoch && Number(count) <= this.#added) {
-      const unseen = this.#added - Number(count);
-      const isRight =
-        unseen <= this.#kept ? rest.length === unseen : rest.length >= this.#kept && rest.length <= unseen;
+    const match = typeof cursor === 'string' ? /^(\d+)\/(\d+)$/.exec(cursor) : null;
+    const isCurrent = match !== null && Number(match[1]) === epoch;
+    const seen = isCurrent ? Number(match[2]) : 0;
+    const rest = this.#latest.slice(Math.max(0, seen - this.#dropped));
+    if (isCurrent && seen <= this.#added) {
+      const unseen = this.#added - seen;
+      const isRight = rest.length >= Math.min(unseen, this.#kept) && rest.length <= unseen;
       always(isRight, 'a cursor skips and repeats no event that is kept');
     }
     const events = pageOf(rest);
-    return {
-      events,
-      cursor: `${epoch}/${this.#dropped + this.#latest.length - rest.length + events.length}`,
-    };
+    const skipped = this.#dropped + this.#latest.length - rest.length;
+    return { events, cursor: `${epoch}/${skipped + events.length}` };
   }
 }

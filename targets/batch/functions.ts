@@ -20,12 +20,11 @@ interface RunningTask {
   pause?: number | undefined;
 }
 
-/** The name of a paused task in the memory. */
 export function pausedName({ job, attempt }: Pick<TaskCall, 'job' | 'attempt'>): string {
   return `${job}/paused/${attempt}/`;
 }
 
-export function functionsOf(
+export function createFunctions(
   engine: Engine,
   jobs: Readonly<Record<string, object>>,
 ): Record<string, NodeFunction> {
@@ -41,7 +40,7 @@ export function functionsOf(
     if (call.pauses > 0) {
       const paused = scope.memory.get(pausedName(call)) as RunningTask | undefined;
       if (paused === undefined) return { value: { missing: 'state' } };
-      // A call can also be stopped after it has reached the next pause. Going on would skip that read or write.
+      // The runner has restarted a call that had already moved the task on. Resuming could skip a read or a write.
       if (paused.pause !== call.pauses) return { value: { interrupted: paused.task.user.steps } };
       return advance(paused, call, given[0]);
     }
@@ -65,7 +64,6 @@ export function functionsOf(
   return { drive: orFailure(drive), task: orFailure(task), forget };
 }
 
-/** Turns a mistake of the job into a `Failure`. */
 function orFailure(run: NodeFunction): NodeFunction {
   return (input, scope) => {
     try {
@@ -79,7 +77,7 @@ function orFailure(run: NodeFunction): NodeFunction {
 }
 
 function begin(driver: Driver, call: TaskCall, given: readonly Given[], scope: FunctionScope): TaskAnswer {
-  const afterwards: (() => void)[] = [];
+  const onSuccess: (() => void)[] = [];
   const task: Task = {
     job: call.job,
     partition: call.task,
@@ -87,16 +85,16 @@ function begin(driver: Driver, call: TaskCall, given: readonly Given[], scope: F
     memory: scope.memory,
     io: new TaskIo(given, driver.job.spillBytes),
     groupBytes: driver.job.groupBytes,
-    cacheBytes: driver.job.cacheBytes ?? CACHE_BYTES.usual,
-    onSuccess: (run) => void afterwards.push(run),
+    cacheBytes: driver.job.cacheBytes ?? CACHE_BYTES.byDefault,
+    onSuccess: (run) => void onSuccess.push(run),
   };
   const { compute, output } = driver.open(call.stage, task);
   if (task.io.missing.length > 0) return { value: { missing: task.io.missing } };
   if (typeof output !== 'function') task.io.writer = output;
   function* work(): Work<TaskAnswer> {
     yield* compute();
-    const answer = answerOf(output, task);
-    for (const run of afterwards) run();
+    const answer = finalAnswer(output, task);
+    for (const run of onSuccess) run();
     return answer;
   }
   return advance({ driver, task, work: work() }, call, given[0]);
@@ -117,13 +115,14 @@ function advance(running: RunningTask, call: TaskCall, given: Given): TaskAnswer
   return { value: { ...state, write: next.write }, blocks: next.blocks };
 }
 
-function answerOf(output: OpenedTask['output'], { user }: Task): TaskAnswer {
-  const [made, value, blocks] =
-    typeof output === 'function' ? (['value', output(), []] as const) : [output.kind, null, output.take()];
+function finalAnswer(output: OpenedTask['output'], { user }: Task): TaskAnswer {
+  const isForDriver = typeof output === 'function';
+  const value = isForDriver ? output() : null;
+  const blocks = isForDriver ? [] : output.take();
   if (JSON.stringify(value).length > RESULTS_BYTES_MAX)
     throw new JobError(
       `the driver asked for more than ${RESULTS_BYTES_MAX / MIB} MiB: reduce the data first`,
     );
   const counts = user.counts.filter(({ counters }) => Object.keys(counters).length > 0);
-  return { value: { made, value, counts }, blocks };
+  return { value: { made: isForDriver ? 'value' : output.kind, value, counts }, blocks };
 }

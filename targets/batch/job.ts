@@ -1,10 +1,10 @@
 /**
- * A job on the master, from its acceptance to its output. It asks the driver for the next action, runs the stages, and
- * logs the result. At the end, one atomic rename turns the files of the committed attempts into the output. After a
- * crash, the same loop goes on from the journal.
+ * A job on the master. It asks the driver for the next action, runs the stages, and logs the result. At the end, one
+ * atomic rename turns the files of the committed attempts into the output. After a crash, the same loop continues from
+ * the journal.
  *
- * A cancellation counts only until the result of the last action is logged. After that the rename may be under way,
- * even from before a crash, so the job succeeds. A cancelled job therefore never has output.
+ * A cancellation has an effect only until the result of the last action is logged. After that the rename may be under
+ * way, even from before a crash, so the job succeeds. A cancelled job therefore never has output.
  */
 import { textBytes, type JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -29,7 +29,7 @@ import type { Work } from './workers.ts';
 const RENAME_AGAIN_MS = 200;
 /** A rename is atomic, so all its paths must fit into one message. */
 const RENAME_BYTES_MAX = 15 * MIB;
-/** Cap on the wait for map output. It doubles with each stage attempt, so a slow link cannot fail them all. */
+/** The wait for map output doubles with each stage attempt up to this limit, so a slow link cannot fail them all. */
 const FETCH_MS_MAX = 6000;
 /** Lost workers cost a few attempts. A stage that needs this many shows that the links are slow. */
 const SLOW_LINK_ATTEMPTS = 6;
@@ -53,13 +53,13 @@ export class Job {
   readonly specBytes: number;
   /** Everything that the journal has about this job. */
   readonly changes: JobChange[] = [];
-  /** The highest stage that has begun. Unlike a count of attempts, it stands still if the job goes in circles. */
+  /** The highest stage that has begun. It measures progress, because repeated tasks do not raise it. */
   stage = 0;
   readonly #host: JobHost;
   readonly #commits: Commits;
   readonly #stages: Stages;
   readonly #results: ActionResult[] = [];
-  /** Later stages begin with this wait, because each failed fetch can cost the whole lineage. */
+  /** The wait that proved necessary on slow links. Later stages begin with it, because failed fetches are costly. */
   #slowFetchMs = 0;
   #isCancelled = false;
 
@@ -69,12 +69,8 @@ export class Job {
     this.#host = host;
     this.#commits = new host.Commits((change) => this.#record(change));
     const now = (): number => host.context.clock.monotonic();
-    this.#stages = new Stages({
-      commits: this.#commits,
-      backups: spec.backups,
-      now,
-      announce: host.announce,
-    });
+    const { announce } = host;
+    this.#stages = new Stages({ commits: this.#commits, backups: spec.backups, now, announce });
   }
 
   get attempts(): Record<string, NodeId> {
@@ -98,7 +94,7 @@ export class Job {
       const running = this.#stages.run(step.plan);
       this.#host.dispatch();
       const result = await running;
-      if ('failed' in result) return this.#failure(result);
+      if ('failed' in result) return this.#statusAfterFailure(result);
       this.#results.push(result);
       this.#record({ result });
       this.#host.context.failPoint('after-action');
@@ -125,16 +121,9 @@ export class Job {
     const fetchMs = Math.max(firstMs, doubledMs, this.#slowFetchMs);
     if (id.stageAttempt >= SLOW_LINK_ATTEMPTS) this.#slowFetchMs = fetchMs;
     const address = { job: serial, action: this.#results.length, stage: id.stage, task: id.task };
+    const limits = { deadlineMs, fetchMs, spillBytes };
     return {
-      assignment: {
-        ...address,
-        attempt: slot.name,
-        life: slot.life,
-        deadlineMs,
-        fetchMs,
-        spillBytes,
-        sources,
-      },
+      assignment: { ...address, attempt: slot.name, life: slot.life, ...limits, sources },
       report: (report) => this.#stages.report(id, report),
     };
   }
@@ -143,7 +132,8 @@ export class Job {
     this.#stages.workerChanged(worker, life);
   }
 
-  #failure({ failed }: Failure): JobStatus {
+  /** A cancellation also ends the action with a failure. */
+  #statusAfterFailure({ failed }: Failure): JobStatus {
     return this.#isCancelled ? { state: 'cancelled' } : { state: 'failed', error: failed };
   }
 
@@ -179,10 +169,8 @@ export class Job {
   async #rename(files: readonly DataFile[]): Promise<JobStatus> {
     const { output } = this.spec;
     const moves = files.map(({ path }) => [path, output + path.slice(path.lastIndexOf('/'))] as const);
-    always(
-      new Set(moves.map(([, to]) => to)).size === moves.length,
-      'each file of an output has its own name',
-    );
+    const destinations = new Set(moves.map(([, to]) => to));
+    always(destinations.size === moves.length, 'each file of an output has its own name');
     if (textBytes(moves) > RENAME_BYTES_MAX)
       return {
         state: 'failed',
@@ -195,7 +183,7 @@ export class Job {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       sometimes(true, 'a rename is refused');
-      // An earlier try may have succeeded, even before a restart. It has moved all files or none, so one file tells.
+      // An earlier try may have succeeded, even before a restart. A rename is atomic, so one file shows that.
       if (!(await this.#exists(moves[0][1])))
         return { state: 'failed', error: `the output cannot be committed: ${error.message}` };
     }

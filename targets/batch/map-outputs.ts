@@ -1,8 +1,7 @@
 /**
- * Map output on a worker's own disk, and how other workers fetch it. An attempt's output is one or more files, each
- * with a block for each partition. It has no replica, and its index is only in memory: computing it again is cheaper
- * than keeping it safe. So it is lost in a restart. The reader checks a block's checksum, and treats a damaged block as
- * lost too. The spills of an attempt are kept in the same way.
+ * Map output and spills on a worker's own disk, and how other workers fetch map output. These files have no replicas,
+ * and their index is only in memory, because recomputing them is cheaper than keeping them safe. So a restart loses
+ * them. A block with a wrong checksum also counts as lost.
  */
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
@@ -10,21 +9,21 @@ import { WithBytes, type Calls } from '../lib/calls.ts';
 import { crc32 } from '../lib/storage/checksum.ts';
 import type { Piece, WorkerRequest } from './protocol.ts';
 
-/** The file that counts the output files, with one byte for each. It is needed because a disk cannot list files. */
-const NUMBERS = 'map-outputs';
+/** A disk cannot list its files, so this file has one byte for each output file that was ever created. */
+const COUNT_FILE = 'map-outputs';
 
 type Block = { readonly start: number; readonly length: number; readonly checksum: number };
 
 const fileName = (number: number): string => `map-output-${number}`;
 
-/** The map output on this worker's disk. A failed write is not handled, and ends the node. */
+/** A failed write ends the node. */
 export class MapOutputs {
   readonly #disk: NodeDisk;
   readonly #outputs = new Map<string, { readonly file: number; readonly blocks: readonly Block[] }[]>();
-  readonly #free: number[] = [];
-  readonly #used = new Set<number>();
+  readonly #freeFiles: number[] = [];
+  readonly #usedFiles = new Set<number>();
   readonly #pieceBytes: number;
-  #numbers = 0;
+  #fileCount = 0;
 
   constructor(disk: NodeDisk, pieceBytes: number) {
     this.#pieceBytes = pieceBytes;
@@ -33,15 +32,14 @@ export class MapOutputs {
 
   /** Removes the files of earlier incarnations, in the background. */
   async recover(): Promise<void> {
-    const used = (this.#numbers = (await this.#disk.read(NUMBERS))?.length ?? 0);
-    void this.#release(Array.from({ length: used }, (_, file) => file));
+    this.#fileCount = (await this.#disk.read(COUNT_FILE))?.length ?? 0;
+    void this.#release(Array.from({ length: this.#fileCount }, (_, file) => file));
   }
 
-  /** Adds a file to the attempt's output. */
   async write(attempt: string, partitions: readonly Uint8Array[]): Promise<void> {
-    const file = this.#free.pop() ?? (await this.#newNumber());
-    always(!this.#used.has(file), 'a file holds the output of one attempt', { file });
-    this.#used.add(file);
+    const file = this.#freeFiles.pop() ?? (await this.#newFile());
+    always(!this.#usedFiles.has(file), 'a file holds the output of one attempt', { file });
+    this.#usedFiles.add(file);
     const bytes = new Uint8Array(partitions.reduce((sum, { length }) => sum + length, 0));
     let end = 0;
     const blocks = partitions.map((partition): Block => {
@@ -51,7 +49,7 @@ export class MapOutputs {
       return { start, length: partition.length, checksum: crc32(partition) };
     });
     await this.#disk.replace(fileName(file), bytes);
-    this.#outputs.set(attempt, [...(this.#outputs.get(attempt) ?? []), { file, blocks }]);
+    this.#outputs.getOrInsert(attempt, []).push({ file, blocks });
   }
 
   /** A piece of a block, with the length and the checksum of the whole block. Undefined if the output is lost. */
@@ -72,24 +70,23 @@ export class MapOutputs {
   }
 
   remove(attempts: readonly string[]): void {
-    void this.#release(
-      attempts.flatMap((attempt) => this.#outputs.get(attempt) ?? []).map(({ file }) => file),
-    );
+    const outputs = attempts.flatMap((attempt) => this.#outputs.get(attempt) ?? []);
+    void this.#release(outputs.map(({ file }) => file));
     for (const attempt of attempts) this.#outputs.delete(attempt);
   }
 
   async #release(files: readonly number[]): Promise<void> {
     for (const file of files) {
       await this.#disk.remove(fileName(file));
-      this.#used.delete(file);
-      this.#free.push(file);
+      this.#usedFiles.delete(file);
+      this.#freeFiles.push(file);
     }
   }
 
-  async #newNumber(): Promise<number> {
-    const number = this.#numbers++;
-    this.#disk.append(NUMBERS, new Uint8Array(1));
-    await this.#disk.sync(NUMBERS);
+  async #newFile(): Promise<number> {
+    const number = this.#fileCount++;
+    this.#disk.append(COUNT_FILE, new Uint8Array(1));
+    await this.#disk.sync(COUNT_FILE);
     return number;
   }
 }
@@ -103,13 +100,14 @@ export async function fetchPiece(
   pieceBytes: number,
 ): Promise<WithBytes | undefined> {
   const request: WorkerRequest = { kind: 'fetch', ...piece };
+  // The first piece tells the block's size. Only a large block has further pieces, which take longer to arrive.
   const answerBytes = piece.offset === 0 ? 0 : pieceBytes;
   const answer = await calls.transfer(worker, request, { timeoutMs, answerBytes });
   return answer === undefined || 'lost' in answer.body ? undefined : answer;
 }
 
 /** Puts a block together. Resolves with undefined if a piece is missing or the block is damaged. */
-export async function wholeBlock(
+export async function assembleBlock(
   pieceAt: (offset: number) => WithBytes | undefined | Promise<WithBytes | undefined>,
 ): Promise<Uint8Array | undefined> {
   let bytes: Uint8Array | undefined;

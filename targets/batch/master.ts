@@ -1,8 +1,6 @@
 /**
- * The master accepts jobs and runs them, the oldest first. Its journal has every job, commit and result, so a master
- * that restarts repeats only the attempts that were running. Clients and workers learn only what is durable.
- *
- * It remembers the last `jobsKept` jobs that ended. Everything else of a job is removed when it ends.
+ * The master accepts jobs and runs them, the oldest first. Its journal has every job, commit and result, so a restart
+ * repeats only the attempts that were running. Clients and workers learn only what is durable.
  */
 import { textBytes, type JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -15,14 +13,14 @@ import { Events } from './events.ts';
 import { Job, type JobChange, type JobHost } from './job.ts';
 import { limitsOf, MIB, SCRATCH, type JobSpec, type JobStatus } from './protocol.ts';
 import type { Slot } from './stages.ts';
-import { idIn, overlap, requireRecent, specOf, type Capabilities } from './submission.ts';
+import { parseId, overlap, requireRecent, parseSubmission, type Capabilities } from './submission.ts';
 import { Workers, type Work } from './workers.ts';
 
 const WAIT_MS_MAX = 60_000;
 /** How long `cancel` waits for a job that is in its driver or its rename. */
 const CANCEL_MS = 2000;
 const SWEEP_MS = 2000;
-/** Limits for all running jobs together, and their descriptions. */
+/** Limits on the number of running jobs, and on the total size of their specs. */
 const RUNNING_MAX = { jobs: 1000, bytes: 16 * MIB };
 
 type Ended = { readonly serial: number; readonly ended: JobStatus };
@@ -44,14 +42,14 @@ export class Master {
   /** In the order of their ends. */
   readonly #ended = new Map<string, Ended>();
   readonly #jobsKept: number;
-  /** A job stays here until its end is durable, because workers and the sweep remove the files of all others. */
+  /** A job stays here until its end is durable, because the files of any job that is not here are removed. */
   readonly #running = new Map<string, Job>();
   readonly #waiting = new Set<{ readonly id: string; wake(): void }>();
-  /** For each submission that is being checked, the jobs that succeeded meanwhile. Its listing may lack their files. */
+  /** For each submission that is being checked, the jobs that succeed meanwhile. The check may miss their output. */
   readonly #checking = new Set<JobSpec[]>();
   #workers: Workers | undefined;
   #epoch = 0;
-  /** Serial numbers of jobs. A client may rely only on a durable one. */
+  /** Serial numbers of jobs: the latest accepted, the latest on disk, and the highest that was forgotten. */
   #newest = 0;
   #newestDurable = 0;
   #newestForgotten = 0;
@@ -59,12 +57,8 @@ export class Master {
   constructor(context: NodeContext, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
-    this.#journal = new DurableState(
-      context.disk,
-      'jobs',
-      () => this.#image(),
-      settingsOf(context).journalSlackBytes,
-    );
+    const { journalSlackBytes } = settingsOf(context);
+    this.#journal = new DurableState(context.disk, 'jobs', () => this.#image(), journalSlackBytes);
     const { jobsKept, eventsKept } = limitsOf(context.options);
     this.#jobsKept = jobsKept;
     this.#events = new Events(context, eventsKept);
@@ -75,10 +69,8 @@ export class Master {
     this.#journal.record({ epoch: ++this.#epoch });
     await this.#journal.durable();
     this.#newestDurable = this.#newest;
-    sometimes(
-      [...this.#running.values()].some(({ changes }) => changes.length > 0),
-      'a new master goes on with a job',
-    );
+    const hasBegunJob = this.#running.values().some(({ changes }) => changes.length > 0);
+    sometimes(hasBegunJob, 'a new master goes on with a job');
     this.#workers = new Workers({
       context: this.#context,
       calls: new Calls(this.#context, (_, { job, action }) => this.#replay(Number(job), Number(action))),
@@ -88,12 +80,12 @@ export class Master {
       changed: (worker, life) => this.#running.forEach((job) => job.workerChanged(worker, life)),
     });
     for (const job of this.#running.values()) void this.#run(job);
-    void this.#sweepForEver();
+    void this.#sweepForever();
     this.#context.clients.serve(
       withinLimits({
         submit: (body) => this.#submit(body),
-        job: (body) => this.#statusOf(body),
-        cancel: (body) => this.#cancel(idIn(body)),
+        job: (body) => this.#readStatus(body),
+        cancel: (body) => this.#cancel(parseId(body)),
         events: ({ after }) => this.#events.after(after, this.#epoch),
       }),
     );
@@ -101,22 +93,24 @@ export class Master {
   }
 
   status(): NodeStatus {
-    const workers = this.#workers?.live ?? [];
+    const oldest = this.#running.values().next().value;
     return {
       role: 'leader',
       epoch: this.#epoch,
       running: [...this.#running.keys()],
-      oldestStage: this.#running.values().next().value?.stage ?? null,
-      oldestAttempts: this.#running.values().next().value?.attempts ?? {},
+      oldestStage: oldest?.stage ?? null,
+      oldestAttempts: oldest?.attempts ?? {},
       accepted: this.#newestDurable,
-      workers,
+      workers: this.#workers?.live ?? [],
     };
   }
 
   #recover(entry: Entry): void {
     if ('epoch' in entry) this.#epoch = entry.epoch;
-    else if ('newest' in entry) [this.#newest, this.#newestForgotten] = [entry.newest, entry.newestForgotten];
-    else if ('accepted' in entry) this.#add(entry.accepted);
+    else if ('newest' in entry) {
+      this.#newest = entry.newest;
+      this.#newestForgotten = entry.newestForgotten;
+    } else if ('accepted' in entry) this.#add(entry.accepted);
     else if ('change' in entry) this.#running.get(entry.id)?.recover(entry.change);
     else {
       this.#ended.set(entry.id, { serial: entry.serial, ended: entry.ended });
@@ -146,13 +140,13 @@ export class Master {
   }
 
   async #submit(body: JsonObject): Promise<JsonObject> {
-    const id = idIn(body);
+    const id = parseId(body);
     const isNew = (): boolean => !this.#running.has(id) && !this.#ended.has(id);
     if (isNew()) {
       const succeeded: JobSpec[] = [];
       this.#checking.add(succeeded);
       try {
-        const spec = await specOf(body, { ...this.#parts, workers: this.#context.peers.length });
+        const spec = await parseSubmission(body, { ...this.#parts, workers: this.#context.peers.length });
         // A duplicate of the request may have been accepted in the meantime.
         if (isNew()) this.#accept({ ...spec, serial: this.#newest + 1 }, body, succeeded);
       } finally {
@@ -169,21 +163,16 @@ export class Master {
   #accept(accepted: JobSpec, body: JsonObject, succeeded: readonly JobSpec[]): void {
     requireRecent(body, this.#newestForgotten);
     const running = [...this.#running.values()];
-    for (const { id, output } of [...running.map(({ spec }) => spec), ...succeeded])
+    const specs = running.map(({ spec }) => spec);
+    for (const { id, output } of [...specs, ...succeeded])
       if (overlap(output, accepted.output))
         throw new Refusal(`output: job ${id} writes to ${output}; choose another folder`);
     const bytes = running.reduce((sum, { specBytes }) => sum + specBytes, textBytes(accepted));
     if (this.#running.size >= RUNNING_MAX.jobs || bytes > RUNNING_MAX.bytes)
       throw new Refusal(`busy: ${this.#running.size} jobs are running; wait for some to end, or cancel them`);
-    const known = [
-      ...running.map(({ spec }) => spec),
-      ...this.#ended.values(),
-      { serial: this.#newestForgotten },
-    ];
-    always(
-      known.every(({ serial }) => serial < accepted.serial),
-      'each job has a new serial number',
-    );
+    const known = [...specs, ...this.#ended.values(), { serial: this.#newestForgotten }];
+    const isNewSerial = known.every(({ serial }) => serial < accepted.serial);
+    always(isNewSerial, 'each job has a new serial number');
     this.#journal.record({ accepted });
     void this.#run(this.#add(accepted));
   }
@@ -225,17 +214,16 @@ export class Master {
 
   #cancel(id: string): Promise<JobStatus> {
     this.#running.get(id)?.cancel();
-    return this.#statusOf({ id, waitMs: CANCEL_MS });
+    return this.#readStatus({ id, waitMs: CANCEL_MS });
   }
 
-  async #statusOf(body: JsonObject): Promise<JobStatus> {
-    const id = idIn(body);
+  async #readStatus(body: JsonObject): Promise<JobStatus> {
+    const id = parseId(body);
     const { waitMs = 0 } = body;
     if (typeof waitMs !== 'number') throw new Refusal('waitMs: expected a number of milliseconds');
-    if (waitMs > 0 && this.#running.has(id)) await this.#endOf(id, Math.min(waitMs, WAIT_MS_MAX));
-    const status =
-      this.#ended.get(id)?.ended ?? (this.#running.has(id) ? ({ state: 'running' } as const) : undefined);
-    if (status === undefined) {
+    if (waitMs > 0 && this.#running.has(id)) await this.#waitForEnd(id, Math.min(waitMs, WAIT_MS_MAX));
+    const status: JobStatus = this.#ended.get(id)?.ended ?? { state: 'running' };
+    if (!this.#ended.has(id) && !this.#running.has(id)) {
       const mayBeForgotten = this.#newestForgotten > 0;
       const among = mayBeForgotten ? ` among the running jobs and the last ${this.#jobsKept} that ended` : '';
       throw new Refusal(`id: there is no job ${id}${among}`, { unknown: true, mayBeForgotten });
@@ -244,7 +232,7 @@ export class Master {
     return status;
   }
 
-  #endOf(id: string, waitMs: number): Promise<void> {
+  #waitForEnd(id: string, waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         cancel();
@@ -270,23 +258,20 @@ export class Master {
   }
 
   #replay(serial: number, action: number): JsonObject {
-    const job = [...this.#running.values()].find(({ spec }) => spec.serial === serial);
+    const job = this.#running.values().find(({ spec }) => spec.serial === serial);
     return job === undefined ? {} : { replay: job.replay(action) };
   }
 
   /** Removes the scratch files of ended jobs. It repeats, because an attempt can write long after its job ended. */
-  async #sweepForEver(): Promise<never> {
+  async #sweepForever(): Promise<never> {
     const { files } = this.#parts;
     for (;;) {
       await pause(this.#context.timers, rarely('sweep early') ? SWEEP_MS / 20 : SWEEP_MS);
-      // The file system refuses to list too many files. The folders of the jobs that ended can be removed anyway.
-      const left = await files
-        .list(SCRATCH)
-        .catch((error: unknown) =>
-          error instanceof Refusal
-            ? Array.from(this.#ended.values(), ({ serial }) => ({ path: `${SCRATCH}/${serial}` }))
-            : [],
-        );
+      const left = await files.list(SCRATCH).catch((error: unknown) => {
+        if (!(error instanceof Refusal)) return [];
+        // There are too many files to list. The folders of the remembered jobs can be removed without a listing.
+        return Array.from(this.#ended.values(), ({ serial }) => ({ path: `${SCRATCH}/${serial}` }));
+      });
       const folders = new Set(left.map(({ path }) => path.split('/', 3).join('/')));
       for (const serial of this.#serials()) folders.delete(`${SCRATCH}/${serial}`);
       await Promise.allSettled([...folders].map((folder) => files.remove(folder)));

@@ -1,14 +1,11 @@
-/**
- * A node of MapReduce or dataflow. Every node is also a node of the file system, so that tasks can run where their data
- * is. The first node is the master of both the jobs and the file system.
- */
+/** A node of MapReduce or dataflow. It is also a node of the file system, so that tasks can run near their data. */
 import { Refusal, type NodeContext, type NodeId, type NodeProgram } from '../../harness/node/program.ts';
 import { startWithLoneMaster } from '../dfs/node.ts';
 import { inOrder } from '../lib/node-order.ts';
 import { Services } from '../lib/services.ts';
 import { Commits } from './commits.ts';
 import type { Engine } from './driver.ts';
-import { functionsOf } from './functions.ts';
+import { createFunctions } from './functions.ts';
 import { MapOutputs } from './map-outputs.ts';
 import { Master } from './master.ts';
 import { limitsOf } from './protocol.ts';
@@ -18,7 +15,6 @@ import { Worker } from './worker.ts';
 /** A module whose exports are jobs. Other exports are ignored. */
 export type JobModule = Readonly<Record<string, unknown>>;
 
-/** The classes that a broken variant can replace. */
 export interface Replacements {
   readonly Commits?: typeof Commits;
   readonly MapOutputs?: typeof MapOutputs;
@@ -34,7 +30,7 @@ export function batchNode(
   const isJob = (entry: [string, unknown]): entry is [string, object] => isJobFor(driver, entry[1]);
   const jobs = Object.fromEntries(Object.entries(module).filter(isJob));
   return {
-    functions: functionsOf(engine, jobs),
+    functions: createFunctions(engine, jobs),
     async start(node) {
       const { id, peers, functions } = node;
       if (functions === undefined)

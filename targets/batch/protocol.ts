@@ -1,7 +1,4 @@
-/**
- * The data that master, workers and their functions exchange. A job is a driver program. Each action of the driver asks
- * for the result of a stage. A stage has a task for each partition, and a task has attempts on workers.
- */
+/** The data that master, workers and their functions exchange. README.md defines the terms. */
 import { messageOf } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeId } from '../../harness/node/program.ts';
@@ -21,7 +18,6 @@ export type Split = {
 /** Which of the last running tasks of a stage get a second attempt. */
 export type Backups = 'none' | 'stragglers' | 'all';
 
-/** A job as the master accepted it. */
 export type JobSpec = {
   readonly id: string;
   /** Numbers the jobs in the order in which the master accepted them. */
@@ -32,20 +28,19 @@ export type JobSpec = {
   readonly parameters: JsonObject;
   readonly partitions: number;
   readonly splitBytes: number;
-  /** Processor time for a run of the driver, or for a task until it pauses or ends; null for no limit. */
+  /** CPU time for a run of the driver, or for a task until it pauses or ends; null for no limit. */
   readonly deadlineMs: number | null;
   /** How long a task waits for map output before it reports the output as lost. */
   readonly fetchMs: number;
   readonly backups: Backups;
   /** The estimated memory that a task fills with records before it writes them to a disk. */
   readonly spillBytes: number;
-  /** The most values of one key, as JSON, that a task gathers in an array after a spill. */
+  /** The limit on the values of one key, in bytes of JSON, when a task collects them in an array after a spill. */
   readonly groupBytes: number;
-  /** The estimated memory of a worker's cache, up to which this job adds to it. Absent: the engine's default. */
+  /** This job adds to a worker's cache only up to this estimated size. Absent for the default. */
   readonly cacheBytes?: number;
 };
 
-/** The options of a node. */
 export const LIMITS = {
   /** How many ended jobs and how many events the master remembers. */
   jobsKept: 1000,
@@ -63,11 +58,11 @@ export const LIMITS = {
 export type Limits = Readonly<typeof LIMITS>;
 
 export function limitsOf(options: JsonObject): Limits {
-  const all = Object.entries(LIMITS).map(([name, usual]) => [
+  const entries = Object.entries(LIMITS).map(([name, byDefault]) => [
     name,
-    Math.max(1, Math.ceil(Number(options[name] ?? usual))),
+    Math.max(1, Math.ceil(Number(options[name] ?? byDefault))),
   ]);
-  const limits = Object.fromEntries(all) as Limits;
+  const limits = Object.fromEntries(entries) as Limits;
   return { ...limits, pieceBytes: Math.min(limits.pieceBytes, PIECE_BYTES_MAX) };
 }
 
@@ -86,7 +81,6 @@ export type JobStatus =
 /** The result of an action: the value of each task of its stage, and the accumulators after the stage. */
 export type ActionResult = { readonly values: readonly Json[]; readonly counters: Counters };
 
-/** Everything that is needed to run a driver up to its next action. */
 export type Replay = { readonly job: JobSpec; readonly results: readonly ActionResult[] };
 
 /** What the master knows about a stage. The number of a stage is its place in the plan. */
@@ -97,7 +91,6 @@ export type StagePlan = {
   readonly parents: readonly number[];
   /** For each task, the nodes that have its split. */
   readonly hosts?: readonly (readonly NodeId[])[];
-  /** The cached datasets that the tasks compute or use. */
   readonly caches?: readonly number[];
 };
 
@@ -124,11 +117,13 @@ export type Input =
 /** What a task can write: a block for each partition of a shuffle, the content of a file, or blocks to read back. */
 export type Stored = 'shuffle' | 'file' | 'spill';
 
-/** What the function `task` returns, with the blocks to write. `state` is missing if a paused task is gone. */
+/** What the function `task` returns. Any blocks to write come with it. */
 export type TaskStep =
+  /** The task needs these inputs, or the driver's replay, to start. `state` means that a paused task is gone. */
   | { readonly missing: 'replay' | 'state' | readonly Input[] }
   /** The runner restarted the call, but a paused task cannot repeat its work. The number counts the task's steps. */
   | { readonly interrupted: number }
+  /** The task has paused for a read or a write. `strain` is described in task/io.ts. */
   | (({ readonly read: Input } | { readonly write: Stored }) & {
       readonly steps: number;
       readonly strain?: string;
@@ -140,6 +135,7 @@ type Place = { readonly split: Split; readonly line: number };
 
 export type TaskFailure = Failure & { readonly place?: Place };
 
+/** The step at which the runner stopped a function of the job, and why (user-code.ts). */
 export type Stop = { readonly steps: number; readonly error: string };
 
 /** The argument of the function `task`. `given` says how many of the call's blocks belong to each input. */
@@ -212,7 +208,7 @@ export class Lost extends Error {
   }
 }
 
-/** Handles an error of the file system. A refusal is final, and anything else may pass. */
+/** Rethrows an error of the file system. A refusal fails the job. Any other error only loses the attempt. */
 export function throwAsLost(error: unknown): never {
   const isFinal = error instanceof Refusal || error instanceof JobError;
   throw isFinal ? new JobError(error.message) : new Lost(`the file system failed: ${messageOf(error)}`);

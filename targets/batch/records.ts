@@ -8,17 +8,20 @@ import { WrongRecord } from './user-code.ts';
 /** The size of a value is estimated from samples of its lists, down to this depth. */
 const ESTIMATE = { sample: 16, depth: 5, slotBytes: 8, headerBytes: 24 };
 
-/** Estimates the memory of a value in bytes. */
 export function sizeOf(value: unknown, depth = ESTIMATE.depth): number {
   const { sample, slotBytes, headerBytes } = ESTIMATE;
   if (typeof value === 'string') return headerBytes + value.length;
   if (typeof value !== 'object' || value === null || depth === 0) return slotBytes;
-  const isCollection = value instanceof Map || value instanceof Set;
-  const parts: unknown[] = Array.isArray(value) ? value : isCollection ? [...value] : Object.values(value);
-  const some = parts.length > sample ? sampleOf(parts, sample) : parts;
+  const parts = partsOf(value);
+  const sampled = parts.length > sample ? sampleOf(parts, sample) : parts;
   let bytes = 0;
-  for (const part of some) bytes += sizeOf(part, depth - 1);
-  return 2 * headerBytes + (bytes * parts.length) / Math.max(1, some.length);
+  for (const part of sampled) bytes += sizeOf(part, depth - 1);
+  return 2 * headerBytes + (bytes * parts.length) / Math.max(1, sampled.length);
+}
+
+function partsOf(value: object): unknown[] {
+  if (Array.isArray(value)) return value;
+  return value instanceof Map || value instanceof Set ? [...value] : Object.values(value);
 }
 
 /** At most `count` of the items, evenly spaced. */
@@ -48,7 +51,8 @@ export function asPartition(partitions: number): (result: unknown) => number {
 }
 
 export function textWriter(): Writer {
-  let [lines, bytes] = [[] as string[], 0];
+  let lines: string[] = [];
+  let bytes = 0;
   return {
     kind: 'file',
     sink(line) {
@@ -59,7 +63,8 @@ export function textWriter(): Writer {
     bytes: () => bytes,
     take() {
       const text = [...lines, ''].join('\n');
-      [lines, bytes] = [[], 0];
+      lines = [];
+      bytes = 0;
       return [new TextEncoder().encode(text)];
     },
   };

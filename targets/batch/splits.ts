@@ -15,17 +15,17 @@ export function splitsOf(files: readonly DataFile[], splitBytes: number): Split[
   return files.flatMap(({ path, length: fileLength, chunks = [] }) => {
     const count = Math.max(1, Math.ceil(fileLength / splitBytes));
     const border = (at: number): number => Math.floor((at * fileLength) / count);
-    let [chunk, chunkStart] = [0, 0];
+    let chunk = 0;
+    let chunkStart = 0;
     return Array.from({ length: count }, (_, at) => {
-      const [start, end] = [border(at), border(at + 1)];
+      const start = border(at);
       while (chunk < chunks.length && chunkStart + chunks[chunk].length <= start)
         chunkStart += chunks[chunk++].length;
-      return { path, fileLength, start, end, hosts: chunks.at(chunk)?.servers ?? [] };
+      return { path, fileLength, start, end: border(at + 1), hosts: chunks.at(chunk)?.servers ?? [] };
     });
   });
 }
 
-/** @param beyondBytes how far the first try reads beyond the split */
 export async function readSplit(
   files: Pick<FileSystem, 'read'>,
   split: Split,
@@ -42,10 +42,13 @@ export async function readSplit(
       throw new JobError(
         `the input file ${path} has become shorter since the job started; do not change the input of a running job`,
       );
-    const lineAfter = (at: number): number => bytes.indexOf(NEWLINE, at) + 1 || Infinity;
-    const [first, last] = [start === 0 ? 0 : lineAfter(0), lineAfter(end - 1 - offset)];
-    if (first >= end - offset) return new Uint8Array();
-    if (last < Infinity || offset + length === fileLength) return bytes.subarray(first, last);
+    // The index at which the next line begins. Infinity if the bytes have no further line end.
+    const nextLineStart = (from: number): number => bytes.indexOf(NEWLINE, from) + 1 || Infinity;
+    const linesStart = start === 0 ? 0 : nextLineStart(0);
+    if (linesStart >= end - offset) return new Uint8Array();
+    const linesEnd = nextLineStart(end - 1 - offset);
+    const hasLastLine = linesEnd < Infinity || offset + length === fileLength;
+    if (hasLastLine) return bytes.subarray(linesStart, linesEnd);
   }
   throw new JobError(`${path} has a line of more than ${LINE_BYTES_MAX / MIB} MiB at byte ${end}`);
 }

@@ -1,7 +1,4 @@
-/**
- * One try to run the missing tasks of a stage. It chooses the task for a free worker: near its data if possible, and a
- * backup of a straggler when nothing else is left.
- */
+/** A stage attempt. It gives a free worker a task near its data, or a backup of a straggler if no task waits. */
 import type { NodeId } from '../../harness/node/program.ts';
 import type { AttemptId } from './commits.ts';
 import type { Backups } from './protocol.ts';
@@ -15,7 +12,6 @@ const STRAGGLER = { ms: 300, factor: 2 };
 
 export interface Placement {
   readonly backups: Backups;
-  /** The worker that has a cached partition for this task. */
   cachedAt(task: number): NodeId | undefined;
   /** The nodes that have this task's split on their disks. */
   storedAt(task: number): readonly NodeId[];
@@ -27,7 +23,7 @@ export class StageAttempt {
   readonly #waiting: Set<number>;
   /** The attempts of tasks that are not committed, each with the time of its start. */
   readonly #running = new Map<AttemptId, number>();
-  readonly #attempts = new Map<number, number>();
+  readonly #attemptCounts = new Map<number, number>();
   readonly #done = { tasks: 0, ms: 0 };
   #lastStart: number;
 
@@ -48,10 +44,10 @@ export class StageAttempt {
   }
 
   start(worker: NodeId, now: number): { readonly id: AttemptId; readonly isBackup: boolean } | undefined {
-    const task = this.#nearest(worker, now) ?? this.#straggler(worker, now);
+    const task = this.#pickWaitingTask(worker, now) ?? this.#pickStraggler(worker, now);
     if (task === undefined) return undefined;
-    const id = { ...this.#id, task, attempt: (this.#attempts.get(task) ?? 0) + 1, worker };
-    this.#attempts.set(task, id.attempt);
+    const id = { ...this.#id, task, attempt: (this.#attemptCounts.get(task) ?? 0) + 1, worker };
+    this.#attemptCounts.set(task, id.attempt);
     this.#running.set(id, now);
     this.#lastStart = now;
     return { id, isBackup: !this.#waiting.delete(task) };
@@ -68,33 +64,31 @@ export class StageAttempt {
     for (const rival of this.#attemptsOf(id.task)) this.#running.delete(rival);
   }
 
-  /** Call this when an attempt ends without output. */
   retry(id: AttemptId): void {
     this.#running.delete(id);
     if (this.#attemptsOf(id.task).length === 0) this.#waiting.add(id.task);
   }
 
-  #nearest(worker: NodeId, now: number): number | undefined {
-    const isPatient = now - this.#lastStart < CACHE_WAIT_MS;
-    let far: number | undefined;
-    let seen = 0;
-    for (const task of this.#waiting) {
-      const holder = this.#placement.cachedAt(task);
-      if (holder === undefined ? this.#placement.storedAt(task).includes(worker) : holder === worker)
-        return task;
-      if (holder === undefined || !isPatient) far ??= task;
-      if (++seen === LOOK_AHEAD) break;
+  /** Prefers a task whose data the worker has. A task whose partition is cached elsewhere first waits for a while. */
+  #pickWaitingTask(worker: NodeId, now: number): number | undefined {
+    const waitsForCaches = now - this.#lastStart < CACHE_WAIT_MS;
+    let remoteTask: number | undefined;
+    for (const task of this.#waiting.values().take(LOOK_AHEAD)) {
+      const cacheHolder = this.#placement.cachedAt(task);
+      const dataHolders = cacheHolder === undefined ? this.#placement.storedAt(task) : [cacheHolder];
+      if (dataHolders.includes(worker)) return task;
+      if (cacheHolder === undefined || !waitsForCaches) remoteTask ??= task;
     }
-    return far;
+    return remoteTask;
   }
 
-  #straggler(worker: NodeId, now: number): number | undefined {
+  #pickStraggler(worker: NodeId, now: number): number | undefined {
     const { tasks, ms } = this.#done;
     const { backups } = this.#placement;
     if (backups === 'none' || this.#waiting.size > 0 || tasks === 0) return undefined;
-    const usualMs = backups === 'all' ? 0 : Math.max(STRAGGLER.ms, (STRAGGLER.factor * ms) / tasks);
+    const limitMs = backups === 'all' ? 0 : Math.max(STRAGGLER.ms, (STRAGGLER.factor * ms) / tasks);
     for (const [id, started] of this.#running) {
-      if (now - started > usualMs && id.worker !== worker && this.#attemptsOf(id.task).length === 1)
+      if (now - started > limitMs && id.worker !== worker && this.#attemptsOf(id.task).length === 1)
         return id.task;
     }
     return undefined;

@@ -3,8 +3,8 @@
  * missing tasks of the stages whose parents are complete. Recovery needs nothing more: lost output makes its task
  * missing again, and the task runs only if a later stage still needs it.
  *
- * A stage attempt ends when a part of its input is lost. Its tasks go on, and those that had fetched their input can
- * still commit. The next stage attempt does not wait for them, and runs the same tasks.
+ * A stage attempt ends when a part of its input is lost. Its tasks keep running, and those that had fetched their
+ * input can still commit. The next stage attempt does not wait for them, and runs the same tasks.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -36,7 +36,7 @@ export class Stages {
   readonly #now: StagesPlan['now'];
   readonly #announce: StagesPlan['announce'];
   #plan: readonly StagePlan[] = [];
-  /** Undefined between actions. */
+  /** Resolves the promise of `run`. Undefined between actions. */
   #settle: ((end: ActionResult | Failure) => void) | undefined;
   readonly #current = new Map<number, StageAttempt>();
   readonly #running = new Map<AttemptId, Slot>();
@@ -57,7 +57,6 @@ export class Stages {
     return Object.fromEntries(Array.from(this.#running.values(), ({ name, worker }) => [name, worker]));
   }
 
-  /** Resolves with the result of the plan's last stage. */
   run(plan: readonly StagePlan[]): Promise<ActionResult | Failure> {
     this.#plan = plan;
     return new Promise((settle) => {
@@ -71,7 +70,6 @@ export class Stages {
     this.#end({ failed: 'it was cancelled' });
   }
 
-  /** Starts an attempt in the slot, if there is work for its worker. */
   start(slot: Slot): { readonly id: AttemptId; readonly sources: Assignment['sources'] } | undefined {
     for (const stage of this.#runnable()) {
       const started = (this.#current.get(stage) ?? this.#begin(stage)).start(slot.worker, this.#now());
@@ -87,7 +85,7 @@ export class Stages {
     }
     // No client can tell a stuck job from a slow one, but the master can.
     const isIdle = this.#settle !== undefined && this.#running.size === 0;
-    const isStuck = isIdle && ![...this.#current.values()].some(({ isWaiting }) => isWaiting);
+    const isStuck = isIdle && !this.#current.values().some(({ isWaiting }) => isWaiting);
     always(!isStuck, 'an unfinished action has a task that runs or waits');
     return undefined;
   }
@@ -96,19 +94,15 @@ export class Stages {
     const slot = this.#running.get(id);
     if (slot === undefined) return;
     this.#running.delete(id);
-    if ('failed' in report) this.#failed(id, report.failed);
+    if ('failed' in report) this.#handleFailure(id, report.failed);
     else if ('lost' in report) {
       this.#retry(id, 'lost', report.lost);
-      if (report.unfetched !== undefined) this.#fetchFailed(id, report.unfetched);
+      if (report.unfetched !== undefined) this.#handleFailedFetch(id, report.unfetched);
     } else {
-      const commit = {
-        by: id,
-        name: slot.name,
-        value: report.value,
-        ...(report.isLocal && { life: slot.life }),
-      };
+      const { value, isLocal } = report;
+      const commit = { by: id, name: slot.name, value, ...(isLocal && { life: slot.life }) };
       sometimes(this.#commits.tasksOf(id.stage).has(id.task), 'two attempts of a task succeed');
-      if (this.#commits.offer(commit, report.counts)) this.#committed(id);
+      if (this.#commits.offer(commit, report.counts)) this.#handleCommit(id);
       else this.#announce('attempt', { ...id, state: 'discarded' });
     }
   }
@@ -121,6 +115,7 @@ export class Stages {
     this.#revoke((commit) => commit.by.worker === worker && commit.life !== life, why);
   }
 
+  /** Yields the stages that the action still needs, and whose parents are complete. */
   *#runnable(): Generator<number> {
     if (this.#settle === undefined) return;
     const needed = new Set([this.#plan.length - 1]);
@@ -139,6 +134,7 @@ export class Stages {
     return this.#commits.tasksOf(stage).size === this.#plan[stage].tasks;
   }
 
+  /** The value of a task that wrote a shuffle is the number of its files. */
   #locations(stage: number): Location[] {
     return this.#commits.outputsOf(stage).map(({ name, by, value: files }) => ({
       attempt: name,
@@ -164,7 +160,7 @@ export class Stages {
     return attempt;
   }
 
-  #committed(id: AttemptId): void {
+  #handleCommit(id: AttemptId): void {
     const { stage, task, worker } = id;
     this.#announce('attempt', { ...id, state: 'committed' });
     for (const dataset of this.#plan[stage].caches ?? []) this.#cachedAt.set(`${dataset}/${task}`, worker);
@@ -178,7 +174,7 @@ export class Stages {
     if (!this.#commits.tasksOf(id.stage).has(id.task)) this.#current.get(id.stage)?.retry(id);
   }
 
-  #failed(id: AttemptId, why: string): void {
+  #handleFailure(id: AttemptId, why: string): void {
     const { stage, stageAttempt, task, attempt, worker } = id;
     this.#retry(id, 'failed', why);
     const failures = (this.#failures.get(`${stage}/${task}`) ?? 0) + 1;
@@ -189,7 +185,7 @@ export class Stages {
   }
 
   /** Revokes map output that could not be fetched. Ignores a late report about output that was replaced since. */
-  #fetchFailed({ stage, worker }: AttemptId, source: Location): void {
+  #handleFailedFetch({ stage, worker }: AttemptId, source: Location): void {
     const sources = this.#plan[stage].parents.flatMap((parent) => this.#locations(parent));
     const isReplaced = !sources.some(({ attempt }) => attempt === source.attempt);
     sometimes(isReplaced, 'a failed fetch names output that was replaced');

@@ -9,7 +9,7 @@ import { shortened } from '../lib/user-values.ts';
 import { JobError, type Count, type Stop } from './protocol.ts';
 
 const SHOWN_MAX = 200;
-/** A generator that yields more for one record is taken to be endless. */
+/** A generator that yields more for one record is assumed to be endless. */
 const YIELDS_MAX = 1_000_000;
 
 /** A job's function. Its declared types are not trusted. */
@@ -48,28 +48,22 @@ export class UserCode {
 
   /** The functions that `open` wraps count for this partition instead of the task's own. */
   within<T>(partition: number, open: () => T): T {
-    const own = this.#partition;
+    const previous = this.#partition;
     this.#partition = partition;
     const opened = open();
-    this.#partition = own;
+    this.#partition = previous;
     return opened;
   }
 
-  /** Adds to an accumulator, on behalf of the function that is running. */
   count(name: string, amount: number): void {
     this.#counters[name] = (this.#counters[name] ?? 0) + amount;
   }
 
-  /**
-   * Wraps a function, whose results go through `take`.
-   *
-   * @param label unique in the job, such as `map of round 2`
-   */
+  /** Wraps a function that returns one result. `label` must be unique in the job, such as `map of round 2`. */
   one<T>(label: string, code: UserFunction, take: (result: unknown) => T): (a: unknown, b?: unknown) => T {
     return this.#wrap(label, code, (result) => result, take);
   }
 
-  /** Wraps a function that returns any number of records. */
   many(label: string, code: UserFunction, sink: Sink): (a: unknown, b?: unknown) => void {
     return this.#wrap(label, code, listOf, (records) => {
       for (const record of records) sink(record);
@@ -135,19 +129,14 @@ function listOf(result: unknown): readonly unknown[] {
 /** Formats a value for an error message: JSON, with names for the values that JSON would hide. */
 export function shown(value: unknown): string {
   try {
-    return (
-      oddName(value) ??
-      shortened(
-        JSON.stringify(value, (_, part: unknown) => oddName(part) ?? part),
-        SHOWN_MAX,
-      )
-    );
+    const withNames = (_key: string, part: unknown): unknown => nonJsonName(part) ?? part;
+    return nonJsonName(value) ?? shortened(JSON.stringify(value, withNames), SHOWN_MAX);
   } catch {
     return '<circular object>';
   }
 }
 
-function oddName(value: unknown): string | undefined {
+function nonJsonName(value: unknown): string | undefined {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return undefined;
   if (typeof value === 'number') return Number.isFinite(value) ? undefined : `<${value}>`;
   if (typeof value !== 'object') return `<${typeof value}>`;

@@ -30,7 +30,7 @@ export class Worker {
   readonly #parts: Parts;
   readonly #calls: Calls;
   readonly #jobs = new Map<number, LocalJob>();
-  /** How many files each running attempt has written, by its name. It tells a long task from a stuck one. */
+  /** How many files each running attempt has written, by its name. It distinguishes a long task from a stuck one. */
   readonly #writes = new Map<string, number>();
 
   constructor(context: NodeContext, master: NodeId, parts: Parts) {
@@ -61,18 +61,12 @@ export class Worker {
 
   #runOnce(assignment: Assignment): Report | Promise<Report> {
     if (assignment.life !== this.#calls.incarnation) return { lost: `${this.#context.id} restarted` };
-    const job: LocalJob = this.#jobs.get(assignment.job) ?? {
-      reports: new Map(),
-      interrupted: new Set(),
-      running: 0,
-    };
-    this.#jobs.set(assignment.job, job);
+    const create = (): LocalJob => ({ reports: new Map(), interrupted: new Set(), running: 0 });
+    const job = this.#jobs.getOrInsertComputed(assignment.job, create);
     const { attempt } = assignment;
     for (const { reports } of this.#jobs.values()) {
-      const earlier = reports.get(attempt)?.assignment;
-      always(earlier === undefined || equal(earlier, assignment), 'each attempt has its own name', {
-        attempt,
-      });
+      const isUnique = equal(reports.get(attempt)?.assignment ?? assignment, assignment);
+      always(isUnique, 'each attempt has its own name', { attempt });
     }
     const known = job.reports.get(attempt) ?? { assignment, report: this.#run(job, assignment) };
     job.reports.set(attempt, known);

@@ -1,6 +1,6 @@
 /**
  * The workers as the master sees them. The master pings each one, and keeps its slots filled. A worker that is wrongly
- * taken for dead costs only time, because its attempts have no effect without a commit.
+ * declared dead costs only time, because its attempts have no effect without a commit.
  */
 import { always } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
@@ -26,11 +26,11 @@ export interface WorkersPlan {
   readonly epoch: number;
   ping(): WorkerRequest;
   workFor(slot: Slot): Work | undefined;
-  /** `life` is the worker's incarnation, or undefined if the worker does not answer. */
+  /** Called when a worker joins, restarts or goes silent. `life` is undefined in the last case. */
   changed(worker: NodeId, life: string | undefined): void;
 }
 
-/** A period in which one incarnation of a worker answers. */
+/** Lasts while one incarnation of a worker responds to pings. `busy` counts its occupied slots. */
 interface Contact {
   readonly life: string;
   busy: number;
@@ -71,6 +71,7 @@ export class Workers {
     this.#attempts++;
     contact.busy++;
     always(contact.busy >= 1 && contact.busy <= this.#slots, 'a worker has no more attempts than slots');
+    // Moves the worker to the end of the map.
     this.#live.delete(worker);
     this.#live.set(worker, contact);
     let report: Report | undefined;
@@ -93,7 +94,7 @@ export class Workers {
     const ping = async (): Promise<string | undefined> =>
       (await calls.ask(worker, this.#plan.ping(), PING.timeoutMs))?.life as string | undefined;
     for (let isFirst = true; ; isFirst = false) {
-      // One missed answer may be due to a pause of the master itself.
+      // The ping is repeated once, because a pause of the master itself can cause one timeout.
       const life = (await ping()) ?? (await ping());
       if (isFirst || life !== this.#live.get(worker)?.life) {
         if (life === undefined) this.#live.delete(worker);

@@ -4,16 +4,15 @@ import type { Driver } from '../batch/driver.ts';
 import { RESULTS_BYTES_MAX } from '../batch/protocol.ts';
 import { asJson, asPair, sampleOf, textWriter } from '../batch/records.ts';
 import type { Files, Key } from '../lib/batch-jobs/api.ts';
-import { concatenated, stageOf, type Lineage } from './lineage.ts';
+import { concatenated, planStage, type Lineage } from './lineage.ts';
 
-/** A task that samples keys thins them out when it holds this many times the sample. */
+/** A task that samples keys drops every second one when it holds this many times the size of the sample. */
 const SAMPLES_HELD = 64;
 /** Each stage of `take` covers this many times as many partitions as the one before. */
 const TAKE_GROWTH = 4;
 
-/** The first `most` records of each partition. */
 export function collect(driver: Driver, lineage: Lineage, name: string, most: number): Json[] {
-  const parts = driver.run(stageOf(lineage, name), (task) => {
+  const parts = driver.run(planStage(lineage, name), (task) => {
     const records: Json[] = [];
     let length = 0;
     const compute = lineage.open(task, (record) => {
@@ -24,38 +23,42 @@ export function collect(driver: Driver, lineage: Lineage, name: string, most: nu
     });
     return { compute, output: () => records };
   });
-  return (parts as Json[][]).flatMap((records) => records);
+  return (parts as Json[][]).flat();
 }
 
 export function take(driver: Driver, lineage: Lineage, wanted: number): Json[] {
   if (!Number.isInteger(wanted) || wanted < 0) throw new RangeError('take() expects a non-negative integer');
   let records: Json[] = [];
   for (let from = 0, width = 1; from < lineage.partitions && records.length < wanted; width *= TAKE_GROWTH) {
-    const some = concatenated('first', [lineage], from, Math.min(width, lineage.partitions - from));
-    records = [...records, ...collect(driver, some, 'take', wanted - records.length)];
+    const batch = concatenated('first', [lineage], from, Math.min(width, lineage.partitions - from));
+    records = [...records, ...collect(driver, batch, 'take', wanted - records.length)];
     from += width;
   }
   return records.slice(0, wanted);
 }
 
 export function count(driver: Driver, lineage: Lineage): number {
-  const counts = driver.run(stageOf(lineage, 'count'), (task) => {
+  const counts = driver.run(planStage(lineage, 'count'), (task) => {
     let records = 0;
     return { compute: lineage.open(task, () => records++), output: () => records };
   });
   return (counts as number[]).reduce((sum, records) => sum + records, 0);
 }
 
-/** Up to `each` evenly spaced keys of each partition. */
-export function sampleKeys(driver: Driver, lineage: Lineage, each: number): Key[] {
-  const samples = driver.run(stageOf(lineage, 'sample'), (task) => {
-    let [keys, seen, stride] = [[] as Key[], 0, 1];
+export function sampleKeys(driver: Driver, lineage: Lineage, perPartition: number): Key[] {
+  const samples = driver.run(planStage(lineage, 'sample'), (task) => {
+    let keys: Key[] = [];
+    let seen = 0;
+    let stride = 1;
     const compute = lineage.open(task, (record) => {
       const [key] = asPair(record);
-      if (seen++ % stride === 0 && keys.push(key) === SAMPLES_HELD * each)
-        [keys, stride] = [keys.filter((_, at) => at % 2 === 0), 2 * stride];
+      if (seen++ % stride !== 0) return;
+      keys.push(key);
+      if (keys.length !== SAMPLES_HELD * perPartition) return;
+      keys = keys.filter((_, at) => at % 2 === 0);
+      stride *= 2;
     });
-    return { compute, output: () => sampleOf(keys, each) };
+    return { compute, output: () => sampleOf(keys, perPartition) };
   });
   return (samples as Key[][]).flat();
 }
@@ -67,7 +70,7 @@ export function write(
   name: string,
   lineOf: (record: unknown) => unknown,
 ): readonly Files[] {
-  return driver.run(stageOf(lineage, name), (task) => {
+  return driver.run(planStage(lineage, name), (task) => {
     const output = textWriter();
     return { output, compute: lineage.open(task, (record) => output.sink(lineOf(record))) };
   }) as readonly Files[];

@@ -55,10 +55,8 @@ export function keepPartition(
   for (const name of evicted) memory.delete(name);
   memory.set(`${prefix}${partition}`, kept);
   sometimes(evicted.length > 0, 'the cache evicts a partition');
-  const left = [...memory.values()].filter((entry) => entry instanceof CachedPartition);
-  // The sizes are estimates with fractions, so their sum depends on its order.
-  always(
-    left.reduce((sum, { bytes }) => sum + bytes, 0) < cacheBytes + 1,
-    'the cache is within its capacity',
-  );
+  const remaining = memory.values().filter((entry) => entry instanceof CachedPartition);
+  const remainingBytes = remaining.reduce((sum, { bytes }) => sum + bytes, 0);
+  // One byte is allowed for rounding, because the sizes are estimates with fractions.
+  always(remainingBytes < cacheBytes + 1, 'the cache is within its capacity');
 }

@@ -4,15 +4,14 @@ import type { Driver } from '../batch/driver.ts';
 import type { AnyRound, Dataset as JobDataset, Files, Key, Pair } from '../lib/batch-jobs/api.ts';
 import { rangePartitioner } from '../lib/batch-jobs/keys.ts';
 import { asJson, asPair } from '../batch/records.ts';
-import { folded, gathered, reducer } from '../batch/task/shuffle.ts';
+import { foldValues, gatherValues, reducer } from '../batch/task/shuffle.ts';
 import { WrongRecord, type Sink, type UserCode } from '../batch/user-code.ts';
 import { collect, count, sampleKeys, take, write } from './actions.ts';
 import { cached, concatenated, joined, restored, shuffled, type Lineage, type Shuffle } from './lineage.ts';
 
 /** The number of keys that a sort samples for each of its partitions. */
-const SAMPLE = 50;
+const SAMPLED_KEYS = 50;
 
-/** What the datasets of one job share. */
 interface Graph {
   readonly driver: Driver;
   datasets: number;
@@ -31,7 +30,7 @@ export class Dataset<out T> implements JobDataset<T> {
 
   map<const U>(change: (record: T) => U): Dataset<U> {
     return this.#narrow('map', false, (user, label, sink) =>
-      user.one(label, change, (made) => sink(defined(made))),
+      user.one(label, change, (made) => sink(asRecord(made))),
     );
   }
 
@@ -51,7 +50,7 @@ export class Dataset<out T> implements JobDataset<T> {
   mapValues<K extends Key, V, U>(this: Pairs<K, V>, change: (value: V) => U): Pairs<K, U> {
     return this.#narrow('mapValues', true, (user, label, sink) => {
       let pair: Pair<Key, unknown>;
-      const call = user.one(label, change, (made) => sink([pair[0], defined(made)]));
+      const call = user.one(label, change, (made) => sink([pair[0], asRecord(made)]));
       return (record) => call((pair = asPair(record))[1]);
     });
   }
@@ -69,31 +68,26 @@ export class Dataset<out T> implements JobDataset<T> {
 
   union<U>(other: Dataset<U>): Dataset<T | U> {
     if (!(other instanceof Dataset)) throw new TypeError('union() expects a dataset as its argument');
-    const [first, second] = [this.#lineage, other.#lineage];
-    return new Dataset(
-      this.#graph,
-      concatenated('union', [first, second], 0, first.partitions + second.partitions),
-    );
+    const parents = [this.#lineage, other.#lineage];
+    const partitions = this.#lineage.partitions + other.#lineage.partitions;
+    return new Dataset(this.#graph, concatenated('union', parents, 0, partitions));
   }
 
-  distinct(partitions = this.#usualPartitions): Dataset<T> {
-    return this.#narrow(
-      'encode',
-      false,
-      (_, __, sink) => (record) => sink([canonical(asJson(record)), 0]),
-    ).#wide({
+  /** Shuffles each record as the key of a pair, so that equal records meet and are combined. */
+  distinct(partitions = this.#defaultPartitions): Dataset<T> {
+    const asKeys = this.#narrow('encode', false, (_user, _label, sink) => {
+      return (record) => sink([canonical(asJson(record)), 0]);
+    });
+    return asKeys.#wide({
       operation: 'distinct',
       partitions,
       combine: () => 0,
-      consumer:
-        (_, sink) =>
-        ({ key }) =>
-          sink(JSON.parse(key as string)),
+      consumer: (_task, sink) => (portion) => sink(JSON.parse(portion.key as string)),
       dropsKeys: true,
     });
   }
 
-  partitionByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#usualPartitions): Pairs<K, V> {
+  partitionByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#defaultPartitions): Pairs<K, V> {
     if (this.#lineage.isHashed === true && this.#lineage.partitions === partitions) return this;
     return this.#wide({ operation: 'partitionByKey', partitions });
   }
@@ -101,18 +95,18 @@ export class Dataset<out T> implements JobDataset<T> {
   reduceByKey<K extends Key, V>(
     this: Pairs<K, V>,
     combine: (a: V, b: V) => V,
-    partitions = this.#usualPartitions,
+    partitions = this.#defaultPartitions,
   ): Pairs<K, V> {
     if (typeof combine !== 'function')
       throw new TypeError('reduceByKey() expects a function as its first argument');
     return this.#wide({ operation: 'reduceByKey', partitions, combine });
   }
 
-  groupByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#usualPartitions): Pairs<K, V[]> {
+  groupByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#defaultPartitions): Pairs<K, V[]> {
     return this.#wide({
       operation: 'groupByKey',
       partitions,
-      consumer: (task, sink) => gathered(task, 'groupByKey', (key, values) => sink([key, values])),
+      consumer: (task, sink) => gatherValues(task, 'groupByKey', (key, values) => sink([key, values])),
     });
   }
 
@@ -120,22 +114,22 @@ export class Dataset<out T> implements JobDataset<T> {
     this: Pairs<K, V>,
     start: (key: K) => S,
     fold: (state: S, value: V) => S,
-    partitions = this.#usualPartitions,
+    partitions = this.#defaultPartitions,
   ): Pairs<K, S> {
     return this.#wide({
       operation: 'foldByKey',
       partitions,
       consumer: (task, sink, label) =>
-        folded(task, `in ${label}`, { start, fold }, (key, state) => sink([key, state])),
+        foldValues(task, `in ${label}`, { start, fold }, (key, state) => sink([key, state])),
     });
   }
 
-  sortByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#usualPartitions): Pairs<K, V> {
-    const each = Math.ceil((SAMPLE * partitions) / this.#lineage.partitions);
+  sortByKey<K extends Key, V>(this: Pairs<K, V>, partitions = this.#defaultPartitions): Pairs<K, V> {
+    const perPartition = Math.ceil((SAMPLED_KEYS * partitions) / this.#lineage.partitions);
     return this.#wide({
       operation: 'sortByKey',
       partitions,
-      partition: rangePartitioner(sampleKeys(this.#graph.driver, this.#lineage, each), partitions),
+      partition: rangePartitioner(sampleKeys(this.#graph.driver, this.#lineage, perPartition), partitions),
       order: 'sorted',
     });
   }
@@ -143,15 +137,15 @@ export class Dataset<out T> implements JobDataset<T> {
   join<K extends Key, V, W>(this: Pairs<K, V>, other: Pairs<K, W>): Pairs<K, readonly [V, W]> {
     if (!(other instanceof Dataset)) throw new TypeError('join() expects a dataset as its argument');
     const partitions = [this.#lineage, other.#lineage].find(({ isHashed }) => isHashed)?.partitions;
-    const [left, right] = [this.partitionByKey(partitions), other.partitionByKey(partitions)];
-    return new Dataset(this.#graph, joined(left.#lineage, right.#lineage));
+    const left = this.partitionByKey(partitions).#lineage;
+    return new Dataset(this.#graph, joined(left, other.partitionByKey(partitions).#lineage));
   }
 
   mapReduce<K extends Key, V extends Json, S>(
     this: Dataset<string>,
     round: AnyRound<K, V, S>,
   ): Dataset<string> {
-    const { map, combine, partition, partitions = this.#usualPartitions } = round;
+    const { map, combine, partition, partitions = this.#defaultPartitions } = round;
     return this.#narrow('map', false, (user, label, sink) => user.many(label, map, sink)).#wide({
       ...{ operation: 'mapReduce', partitions, combine, partition, order: 'sorted', dropsKeys: true },
       consumer: (task, sink, label) => reducer(task, `in ${label}`, round, sink),
@@ -175,7 +169,7 @@ export class Dataset<out T> implements JobDataset<T> {
     return write(lines.#graph.driver, lines.#lineage, 'save', (line) => line).flat();
   }
 
-  get #usualPartitions(): number {
+  get #defaultPartitions(): number {
     return this.#graph.driver.job.partitions;
   }
 
@@ -183,12 +177,14 @@ export class Dataset<out T> implements JobDataset<T> {
     return `${operation} of dataset ${++this.#graph.datasets}`;
   }
 
+  /** A transformation within each partition. `through` wraps the sink, and `keepsKeys` keeps the partitioning valid. */
   #narrow<U>(
     operation: string,
     keepsKeys: boolean,
     through: (user: UserCode, label: string, sink: Sink) => Sink,
   ): Dataset<U> {
-    const [parent, label] = [this.#lineage, this.#label(operation)];
+    const parent = this.#lineage;
+    const label = this.#label(operation);
     return new Dataset(this.#graph, {
       operation,
       partitions: parent.partitions,
@@ -198,13 +194,13 @@ export class Dataset<out T> implements JobDataset<T> {
     });
   }
 
-  #wide<U>(own: Omit<Shuffle, 'label'>): Dataset<U> {
-    const shuffle = { ...own, label: this.#label(own.operation) };
+  #wide<U>(options: Omit<Shuffle, 'label'>): Dataset<U> {
+    const shuffle = { ...options, label: this.#label(options.operation) };
     return new Dataset(this.#graph, shuffled(this.#graph.driver, this.#lineage, shuffle));
   }
 }
 
-function defined(result: unknown): unknown {
+function asRecord(result: unknown): unknown {
   if (result === undefined) throw new WrongRecord(result, 'a record');
   return result;
 }

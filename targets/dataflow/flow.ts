@@ -10,10 +10,8 @@ import { textOf } from './lineage.ts';
 
 export const dataflow: Engine = (exported, driver) => {
   const job = exported as DataflowJob;
-  const input = new Dataset<string>(
-    { driver, datasets: 0 },
-    textOf(splitsOf(driver.job.input, driver.job.splitBytes)),
-  );
+  const splits = splitsOf(driver.job.input, driver.job.splitBytes);
+  const input = new Dataset<string>({ driver, datasets: 0 }, textOf(splits));
   const output = synchronous(
     'dataflow' in job ? job.dataflow({ ...driver.context, input, broadcast }) : input.mapReduce(job),
   );

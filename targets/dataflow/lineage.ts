@@ -3,6 +3,7 @@
  * Datasets", NSDI 2012). With a narrow dependency, a partition needs one partition of its parent, and
  * records flow through both in one task. With a wide dependency it needs all of them, so the stage is cut there.
  */
+import { addTo } from '../../harness/base/collections.ts';
 import { sometimes } from '../../harness/node/assertions.ts';
 import type { Driver, Task } from '../batch/driver.ts';
 import type { Split, StagePlan } from '../batch/protocol.ts';
@@ -18,7 +19,7 @@ import { findPartition, keepPartition } from './cache.ts';
 
 /** A stage's name lists at most this many of its operations. */
 const NAMED_MAX = 5;
-const JOIN_STRAIN =
+const JOIN_TOO_LARGE =
   'a partition of the right side of a join does not fit into memory: put the larger dataset on the left';
 
 export interface Lineage {
@@ -26,6 +27,7 @@ export interface Lineage {
   readonly partitions: number;
   /** Whether each pair is in the partition that its key's hash gives. A join then needs no shuffle. */
   readonly isHashed?: boolean;
+  /** The parents with a narrow dependency. */
   readonly narrow?: readonly Lineage[];
   /** Whether a partition has another number than its parent. Tasks are then placed without regard to their data. */
   readonly isRenumbered?: boolean;
@@ -39,7 +41,7 @@ export interface Lineage {
 }
 
 /** Plans the stage that computes a dataset. The stage includes all ancestors back to the nearest shuffles. */
-export function stageOf(last: Lineage, purpose: string): StagePlan {
+export function planStage(last: Lineage, purpose: string): StagePlan {
   const found = new Set([last]);
   for (const { narrow = [] } of found) for (const parent of narrow) found.add(parent);
   const members = [...found];
@@ -96,7 +98,8 @@ export function concatenated(
     narrow: parents,
     isRenumbered: true,
     open(task, sink) {
-      let [parent, partition] = [0, from + task.partition];
+      let parent = 0;
+      let partition = from + task.partition;
       while (partition >= parents[parent].partitions) partition -= parents[parent++].partitions;
       return task.user.within(partition, () => parents[parent].open({ ...task, partition }, sink));
     },
@@ -158,14 +161,12 @@ export function shuffled(driver: Driver, parent: Lineage, shuffle: Shuffle): Lin
   // The stage is defined once, so that later actions find its output.
   let stage: number | undefined;
   const wide = (): number =>
-    (stage ??= driver.stage(stageOf(parent, 'shuffle'), (task) => {
-      const output = shuffleWriter(
-        { order: 'unsorted', combine: combinerIn(task, 'before') },
-        partitions,
-        partition
-          ? task.user.one(`partition in ${label}`, partition, asPartition(partitions))
-          : hashPartition,
-      );
+    (stage ??= driver.stage(planStage(parent, 'shuffle'), (task) => {
+      const partitionOf = partition
+        ? task.user.one(`partition in ${label}`, partition, asPartition(partitions))
+        : hashPartition;
+      const side = { order: 'unsorted', combine: combinerIn(task, 'before') } as const;
+      const output = shuffleWriter(side, partitions, partitionOf);
       return { output, compute: parent.open(task, output.sink) };
     }));
   return {
@@ -196,11 +197,11 @@ export function joined(left: Lineage, right: Lineage): Lineage {
       let bytes = 0;
       const build = right.open(task, (record) => {
         const [key, value] = record as [Key, unknown];
-        if (bytes <= task.io.spillBytes && (bytes += sizeOf(value)) > task.io.spillBytes)
-          task.io.strain = JOIN_STRAIN;
-        const values = table.get(key);
-        if (values === undefined) table.set(key, [value]);
-        else values.push(value);
+        if (bytes <= task.io.spillBytes) {
+          bytes += sizeOf(value);
+          if (bytes > task.io.spillBytes) task.io.strain = JOIN_TOO_LARGE;
+        }
+        addTo(table, key, value);
       });
       const probe = left.open(task, (record) => {
         const [key, value] = record as [Key, unknown];

@@ -30,46 +30,50 @@ export const mapReduce: Engine = (exported, driver) => {
   return output;
 };
 
-function runRound(driver: Driver, input: Files, round: AnyRound, of: string): Files {
+function runRound(driver: Driver, input: Files, round: AnyRound, label: string): Files {
   const { partitions = driver.job.partitions } = round;
   const splits = splitsOf(input, driver.job.splitBytes);
-  const maps = driver.stage(planOver(splits, `map ${of}`), mapTask(splits, { ...round, partitions }, of));
-  const plan = { name: `reduce ${of}`, tasks: partitions, parents: [maps] };
-  return (driver.run(plan, reduceTask(maps, round, of)) as Files[]).flat();
+  const mapStage = driver.stage(
+    planOver(splits, `map ${label}`),
+    mapTask(splits, { ...round, partitions }, label),
+  );
+  const plan = { name: `reduce ${label}`, tasks: partitions, parents: [mapStage] };
+  return (driver.run(plan, reduceTask(mapStage, round, label)) as Files[]).flat();
 }
 
 function mapTask(
   splits: readonly Split[],
   round: AnyRound & { readonly partitions: number },
-  of: string,
+  label: string,
 ): OpenTask {
   const { combine, partition, partitions } = round;
   return ({ io, user, partition: task }) => {
     const lines = io.lines(splits[task]);
     const output = shuffleWriter(
-      { order: 'sorted', combine: combine && user.one(`combine ${of}`, combine, asJson) },
+      { order: 'sorted', combine: combine && user.one(`combine ${label}`, combine, asJson) },
       partitions,
-      partition ? user.one(`partition ${of}`, partition, asPartition(partitions)) : hashPartition,
+      partition ? user.one(`partition ${label}`, partition, asPartition(partitions)) : hashPartition,
     );
-    const map = user.many(`map ${of}`, round.map, output.sink);
+    const map = user.many(`map ${label}`, round.map, output.sink);
     return { output, compute: () => io.feed(lines(), map, splits[task]) };
   };
 }
 
-function reduceTask(maps: number, round: AnyRound, of: string): OpenTask {
+function reduceTask(mapStage: number, round: AnyRound, label: string): OpenTask {
   return (task) => {
     const output = textWriter();
-    const reduce = reducer(task, of, round, output.sink);
-    return { output, compute: shuffleReader(task, maps, { order: 'sorted' }, reduce) };
+    const reduce = reducer(task, label, round, output.sink);
+    return { output, compute: shuffleReader(task, mapStage, { order: 'sorted' }, reduce) };
   };
 }
 
 function readLines(driver: Driver, files: Files, sample: number): string[] {
   const splits = splitsOf(files, driver.job.splitBytes);
   const parts = driver.run(planOver(splits, 'read'), ({ io, partition }) => {
-    const [lines, kept] = [io.lines(splits[partition]), [] as string[]];
-    const some = (): string[] => sampleOf(lines(), Math.ceil(sample / splits.length));
-    return { output: () => kept, compute: () => io.feed(some(), (line) => kept.push(line)) };
+    const lines = io.lines(splits[partition]);
+    const kept: string[] = [];
+    const sampled = (): string[] => sampleOf(lines(), Math.ceil(sample / splits.length));
+    return { output: () => kept, compute: () => io.feed(sampled(), (line) => kept.push(line)) };
   });
   return (parts as string[][]).flat();
 }

@@ -1,7 +1,4 @@
-/**
- * `splitbrain job`: runs a batch job (run.ts), or follows (watch.ts) or cancels the jobs of a running
- * cluster.
- */
+/** `splitbrain job`: runs a batch job, or follows or cancels the jobs of a running cluster. */
 import { Command, Option } from 'commander';
 import { addClusterOptions } from '../../../harness/cli/common/options.ts';
 import type { JobOptions } from './plan.ts';

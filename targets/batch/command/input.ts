@@ -1,7 +1,4 @@
-/**
- * Reads an input file of a job as the engines expect it: lines in UTF-8 that end with a newline. Unlike the reader of
- * histories, it keeps invisible characters, because here they are the user's data.
- */
+/** Reads an input file as lines in UTF-8. Invisible characters are kept, because they are the user's data. */
 import { accessSync, constants, createReadStream, statSync } from 'node:fs';
 import { printable } from '../../../harness/base/words.ts';
 import { messageOf, UsageError } from '../../../harness/base/errors.ts';
@@ -25,7 +22,8 @@ export function requireInput(path: string): void {
 export async function* readInput(path: string): AsyncGenerator<Buffer> {
   let linesBefore = 0;
   for await (const block of readBlocks(path)) {
-    const lines = withNewlines(block, linesBefore === 0 && block.at(-1) !== NEWLINE);
+    const isWholeFile = linesBefore === 0 && block.at(-1) !== NEWLINE;
+    const lines = withNewlines(block, isWholeFile);
     const line = findInvalidLine(lines);
     if (line !== undefined)
       throw new UsageError(printable(`${path}:${linesBefore + line}: ${WRONG_ENCODING}`));

@@ -1,7 +1,4 @@
-/**
- * A client of a batch engine's master. The master can be killed and restarted at any time, and all its requests are
- * idempotent. So the client repeats a request until the master has been silent for too long.
- */
+/** A client of the master. It repeats requests, which are idempotent, because the master may restart at any time. */
 import { z } from 'zod';
 import { printable } from '../../../harness/base/words.ts';
 import { JobBook, type Job, type JobChange } from '../../../checkers/computation/jobs.ts';
@@ -15,7 +12,7 @@ import { poll } from '../../../harness/base/polling.ts';
 
 export const POLL_MS = 200;
 const TIMEOUT_MS = 30_000;
-/** Timeout of the first request. A wrong address shows soon, yet a master that was just killed can restart. */
+/** Timeout of the first request. It is short, to report a wrong address soon, but long enough for a restart. */
 const FIRST_TIMEOUT_MS = 8000;
 const REMEDY = 'give the address of n1 in a cluster of mapreduce or dataflow, as splitbrain up prints it';
 
@@ -27,10 +24,8 @@ const statusShape = z
   .object({ state: z.enum(['running', 'succeeded', 'failed', 'cancelled']) })
   .catchall(z.json());
 
-/** The master has been silent for too long. */
 export class MasterGone extends HarnessError {}
 
-/** The body of `POST /submit`. */
 type Submission = JsonObject & Readonly<Record<'id' | 'name' | 'input' | 'output', string>>;
 
 export class Master {
@@ -57,7 +52,6 @@ export class Master {
     throw new UsageError(`--at: no master responds at ${url.origin} (${why}); ${REMEDY}`);
   }
 
-  /** The same master, for requests under another signal. */
   withSignal(signal: AbortSignal): Master {
     return new Master(this.#address, signal);
   }
@@ -99,7 +93,7 @@ export class Master {
     }
   }
 
-  /** The result of a job: the files of its output folder, one after another. */
+  /** Yields the files of a job's output folder, one after another. */
   async *result(folder: string): AsyncGenerator<Uint8Array> {
     for (const { path } of await this.files.list(folder)) yield* this.files.get(path);
   }

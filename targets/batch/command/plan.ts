@@ -39,18 +39,15 @@ export interface JobOptions extends ClusterOptions {
 }
 
 export interface JobPlan {
-  /** The fields of the submission that the user chooses. */
   readonly request: JsonObject & { readonly name: string };
   readonly inputs: readonly string[];
   /** Undefined for standard output. */
   readonly output: string | undefined;
-  /** For the job's page and the nodes' logs. */
   readonly directory: string;
   /** The cluster to start, or the address of a running one. */
   readonly cluster: OwnCluster | string;
 }
 
-/** Throws a UsageError that names the option. */
 export async function planJob(
   name: string,
   inputs: readonly string[],

@@ -1,7 +1,4 @@
-/**
- * `splitbrain job run`: uploads the input, follows the job, and writes its result and its page. Input and result are
- * streamed, so their size is not limited by this process's memory.
- */
+/** `splitbrain job run`: uploads the input, follows the job, and writes its result and its page. Files are streamed. */
 import { randomUUID } from 'node:crypto';
 import { createReadStream, createWriteStream, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +27,6 @@ const CLEAN_UP_MS = 15_000;
 const SUPERVISE_MS = 2000;
 const RESTARTS_MAX = 5;
 
-/** Returns the exit code. */
 export async function runJob(name: string, inputs: readonly string[], options: JobOptions): Promise<number> {
   const plan = await planJob(name, inputs, options);
   const { cluster } = plan;
@@ -38,7 +34,7 @@ export async function runJob(name: string, inputs: readonly string[], options: J
   const run = async (signal: AbortSignal): Promise<Job | undefined> => {
     const watch = { observer, signal };
     if (typeof cluster !== 'string')
-      return withOwnCluster(cluster, watch, (own) => runSupervised(own, plan, watch));
+      return withOwnCluster(cluster, watch, (started) => runSupervised(started, plan, watch));
     const master = await Promise.race([untilAborted(signal), Master.at(cluster, signal)]);
     return master === undefined ? undefined : runOn(master, plan, watch);
   };
@@ -55,10 +51,10 @@ export async function runJob(name: string, inputs: readonly string[], options: J
   return EXIT.invalid;
 }
 
-/** The engines wait for dead nodes to come back. So this command restarts its nodes, unless they keep dying. */
+/** The engines wait for dead nodes to come back. So this restarts crashed nodes, up to `RESTARTS_MAX` times. */
 async function runSupervised(cluster: Cluster, plan: JobPlan, watch: Watch): Promise<Job | undefined> {
-  const over = new AbortController();
-  const signal = AbortSignal.any([watch.signal, over.signal]);
+  const finished = new AbortController();
+  const signal = AbortSignal.any([watch.signal, finished.signal]);
   const supervise = async (): Promise<void> => {
     let restarts = 0;
     while (!signal.aborted) {
@@ -75,7 +71,7 @@ async function runSupervised(cluster: Cluster, plan: JobPlan, watch: Watch): Pro
       await sleep(SUPERVISE_MS, signal);
     }
   };
-  const stop = (): void => over.abort();
+  const stop = (): void => finished.abort();
   const running = runOn(new Master(cluster.endpoint('n1'), signal), plan, { ...watch, signal });
   const [job] = await Promise.all([running.finally(stop), supervise().finally(stop)]);
   return job;
@@ -86,56 +82,57 @@ async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch)
   const id = `job-${randomUUID().slice(0, 8)}`;
   const input = `/${id}/input`;
   const output = `/${id}/output`;
-  const say = (line: string): void => observer.phase(printable(line));
+  const print = (line: string): void => observer.phase(printable(line));
   const uploads = planUploads(plan.inputs, input);
-  const local = (text: string): string =>
+  const withLocalPaths = (text: string): string =>
     text.replaceAll(new RegExp(`${input}/\\d+`, 'g'), (path) => uploads.get(path) ?? path);
   // The result is fetched whole before it is copied, so that Ctrl-C leaves no part of it in the user's file.
-  const fetched = join(plan.directory, RESULT_FILE);
-  let seen: Job | undefined;
+  const fetchedFile = join(plan.directory, RESULT_FILE);
+  let latestJob: Job | undefined;
   const work = async (): Promise<Job> => {
-    await upload(master, uploads, say);
-    if (typeof plan.cluster === 'string') say(`submitting ${id}`);
+    await upload(master, uploads, print);
+    if (typeof plan.cluster === 'string') print(`submitting ${id}`);
     const job = await master.run({ ...plan.request, id, input, output }, (change) => {
-      seen = change.job;
-      if (seen.error !== undefined) seen.error = local(seen.error);
+      latestJob = change.job;
+      if (latestJob.error !== undefined) latestJob.error = withLocalPaths(latestJob.error);
       const news = signal.aborted ? [] : newsOf(change);
-      news.map(local).forEach(say);
+      news.map(withLocalPaths).forEach(print);
       if (news.length > 0 && change.job.state === 'running')
         observer.watch((columns) => cut(printable(progressLine(change.job)), columns));
     });
-    if (job.state === 'succeeded') await download(master.result(output), plan.output && fetched);
+    if (job.state === 'succeeded')
+      await download(master.result(output), plan.output === undefined ? undefined : fetchedFile);
     return job;
   };
   try {
     const job = await Promise.race([untilAborted(signal), work()]);
     if (job?.state === 'succeeded' && plan.output !== undefined)
-      await download(createReadStream(fetched), plan.output);
+      await download(createReadStream(fetchedFile), plan.output);
     return job;
   } finally {
-    rmSync(fetched, { force: true });
+    rmSync(fetchedFile, { force: true });
     observer.end();
-    if (seen !== undefined) {
-      writeRunFile(plan.directory, PAGE_FILE, jobPage(seen, new Date().toISOString()));
-      say(`stages, tasks and attempts: ${fromHere(join(plan.directory, PAGE_FILE))}`);
+    if (latestJob !== undefined) {
+      writeRunFile(plan.directory, PAGE_FILE, jobPage(latestJob, new Date().toISOString()));
+      print(`stages, tasks and attempts: ${fromHere(join(plan.directory, PAGE_FILE))}`);
     }
     if (typeof plan.cluster === 'string')
-      await cleanUp(master.withSignal(AbortSignal.timeout(CLEAN_UP_MS)), id, signal.aborted, say);
+      await cleanUp(master.withSignal(AbortSignal.timeout(CLEAN_UP_MS)), id, signal.aborted, print);
   }
 }
 
-/** Removes the job's files from a cluster that goes on. A submission that arrives after that finds no input. */
+/** Removes the job's files from a cluster that keeps running. A submission that arrives after that finds no input. */
 async function cleanUp(
   master: Master,
   id: string,
-  cancels: boolean,
-  say: (line: string) => void,
+  shouldCancel: boolean,
+  print: (line: string) => void,
 ): Promise<void> {
   try {
-    if (cancels) say(`${id}: ${await master.cancel(id).catch(neverSubmitted)}`);
+    if (shouldCancel) print(`${id}: ${await master.cancel(id).catch(neverSubmitted)}`);
     await master.files.remove(`/${id}`);
   } catch {
-    say(`the master does not respond, so ${id} and the folder /${id} stay in the cluster`);
+    print(`the master does not respond, so ${id} and the folder /${id} stay in the cluster`);
   }
 }
 
@@ -144,7 +141,7 @@ function neverSubmitted(error: unknown): string {
   throw error;
 }
 
-/** The user's files by their paths in the cluster. These are numbers, which keep their order and cannot collide. */
+/** Maps paths in the cluster to the user's files. The names are numbers, which keep the order and cannot collide. */
 function planUploads(files: readonly string[], folder: string): Map<string, string> {
   const digits = String(files.length).length;
   return new Map(files.map((file, index) => [`${folder}/${String(index + 1).padStart(digits, '0')}`, file]));
@@ -153,10 +150,10 @@ function planUploads(files: readonly string[], folder: string): Map<string, stri
 async function upload(
   master: Master,
   uploads: ReadonlyMap<string, string>,
-  say: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<void> {
   for (const [path, file] of uploads) {
-    say(`uploading ${file}`);
+    print(`uploading ${file}`);
     try {
       await master.files.put(path, readInput(file));
     } catch (error) {

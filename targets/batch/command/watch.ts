@@ -22,7 +22,7 @@ export async function watchJobs(address: string): Promise<void> {
       'the jobs keep running',
     );
   } catch (error) {
-    // A test removes its cluster at the end, which is no failure.
+    // A test removes its cluster at the end, so a master that disappears is not an error.
     if (!(error instanceof MasterGone)) throw error;
     observer.phase(error.message);
   } finally {

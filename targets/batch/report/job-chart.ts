@@ -1,7 +1,4 @@
-/**
- * A job over time: a lane for its stages, and a lane of attempts for each worker. It needs no script. Places are
- * percentages, so the chart fits any width while its text keeps its size.
- */
+/** A job's timeline: a lane for its stages, and one for each worker. Positions are percentages, to fit any width. */
 import { formatDuration } from '../../../harness/base/time.ts';
 import { attemptWords, byName } from './job-words.ts';
 import {
@@ -35,7 +32,6 @@ const LOOKS = {
 interface Bar extends Span {
   /** Classes of the style sheet. */
   readonly look: keyof typeof LOOKS | 'stage';
-  /** Shown inside the bar if it fits. */
   readonly label: string;
   readonly words: string;
 }
@@ -53,31 +49,35 @@ export function jobChart(job: Job, stages: readonly Stage[], tasks: readonly Tas
     const { from, to, number } = stage;
     return { from, to, look: 'stage', label: String(number), words: stageName(stage) };
   });
-  const bars = tasks.flatMap((task) => task.attempts.map((attempt) => barOf(job, task, attempt)));
-  const workers = [...Map.groupBy(bars, ({ worker }) => worker)].sort(([left], [right]) =>
-    byName(left, right),
-  );
+  const bars = tasks.flatMap((task) => task.attempts.map((attempt) => attemptBar(job, task, attempt)));
+  const barsByWorker = Map.groupBy(bars, ({ worker }) => worker);
+  const workers = [...barsByWorker].sort(([left], [right]) => byName(left, right));
   const ticks = [0, 0.5, 1].map(
     (share) => markup`<span>${formatDuration(share * (job.to - job.from))}</span>`,
   );
   return markup`
     <div class="lanes" role="img" aria-label="Timeline of task attempts by worker; the tables below have the same data">
-      ${lane(job, 'stages', stageBars)}${workers.map(([worker, own]) => lane(job, worker, own))}
+      ${lane(job, 'stages', stageBars)}${workers.map((entry) => lane(job, ...entry))}
       <div class="ticks">${ticks}</div>
     </div>`;
 }
 
-function barOf(job: Job, task: Task, attempt: Attempt): Bar & Pick<Attempt, 'worker'> {
-  const { worker, from, to, state, hasCommitted } = attempt;
-  const afterCommit = task.committedTwice ? 'twice' : state === 'lost' ? 'lost output' : state;
+function attemptBar(job: Job, task: Task, attempt: Attempt): Bar & Pick<Attempt, 'worker'> {
+  const { worker, from, to, state } = attempt;
   return {
     worker,
     from,
     to: state === 'running' ? job.to : to,
-    look: hasCommitted ? afterCommit : state,
+    look: lookOf(task, attempt),
     label: `${task.stage}.${task.number}`,
     words: `${taskName(task)}, ${attemptWords(attempt)}`,
   };
+}
+
+function lookOf({ committedTwice }: Task, { state, hasCommitted }: Attempt): Bar['look'] {
+  if (!hasCommitted) return state;
+  if (committedTwice) return 'twice';
+  return state === 'lost' ? 'lost output' : state;
 }
 
 /** Bars that overlap in time go into different rows. */
@@ -99,10 +99,10 @@ function shape(job: Job, { from, to, look, label, words }: Bar, row: number): Ma
   const width = Math.max(PERCENT.barMin, percentOf(to - from));
   const left = Math.min(100 - width, percentOf(from - job.from));
   const middle = (row + 0.5) * ROW_PX;
-  const room = width / label.length;
-  const text = markup`<text class="${room < PERCENT.letterOnPhones ? 'tight' : ''}"
+  const widthPerLetter = width / label.length;
+  const text = markup`<text class="${widthPerLetter < PERCENT.letterOnPhones ? 'tight' : ''}"
     x="${(left + width / 2).toFixed(2)}%" y="${middle}">${label}</text>`;
   return markup`<g class="span ${look}"><title>${cut(words, WORDS_MAX)}, ${formatDuration(to - from)}</title>
     <rect x="${left.toFixed(2)}%" y="${middle - BAR_PX / 2}" width="${width.toFixed(2)}%" height="${BAR_PX}"/>
-    ${room < PERCENT.letter ? '' : text}</g>`;
+    ${widthPerLetter < PERCENT.letter ? '' : text}</g>`;
 }

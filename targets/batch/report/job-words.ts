@@ -41,7 +41,7 @@ export function commitWords({ plan, winners }: Stage): string {
       : `${formatCount(winners.size)} of ${plural(plan.tasks, 'task')}`;
   const shares = [...Map.groupBy(winners.values(), ({ worker }) => worker)]
     .sort(([left], [right]) => byName(left, right))
-    .map(([worker, own]) => `${formatCount(own.length)} by ${worker}`);
+    .map(([worker, won]) => `${formatCount(won.length)} by ${worker}`);
   return `${tasks} committed${shares.length === 0 ? '' : `: ${shares.join(', ')}`}`;
 }
 
@@ -51,7 +51,7 @@ export function effortWords(job: Job): string {
   const attempts = tasks.flatMap((task) => task.attempts);
   const others = [...Map.groupBy(attempts, ({ state }) => state)]
     .filter(([state]) => state !== 'committed')
-    .map(([state, own]) => `${formatCount(own.length)} ${state}`);
+    .map(([state, inState]) => `${formatCount(inState.length)} ${state}`);
   return [
     formatDuration(job.to - job.from),
     plural(job.stages.size, 'stage'),
@@ -63,8 +63,8 @@ export function effortWords(job: Job): string {
 
 /** `Counters: lines 120, words 1403`; empty if the job has none. */
 export function counterWords({ counters }: Job): string {
-  const all = Object.entries(counters).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
-  return all.length === 0 ? '' : `Counters: ${all.join(', ')}`;
+  const entries = Object.entries(counters).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
+  return entries.length === 0 ? '' : `Counters: ${entries.join(', ')}`;
 }
 
 /** The lines that the terminal prints for this change. Most attempts have none. */
@@ -74,15 +74,13 @@ export function newsOf(change: JobChange): string[] {
   if (change.kind === 'stage')
     return [`${stageName(stage)} begins${stage.tasks.size > 0 ? ` again, with ${commitWords(stage)}` : ''}`];
   const { task, attempt } = change;
-  const commits = attempt.state === 'committed';
-  const isRoutine = task.attempts.length === 1 && (commits || attempt.state === 'running');
-  return [
-    ...(isRoutine ? [] : [`${taskName(task)}, ${attemptWords(attempt)}`]),
-    ...(commits && task.committedTwice ? [`${taskName(task)} is COMMITTED TWICE`] : []),
-    ...(commits && stage.winners.size === stage.plan?.tasks
-      ? [`${stageName(stage)}: ${commitWords(stage)}`]
-      : []),
-  ];
+  const isCommitted = attempt.state === 'committed';
+  const isAsPlanned = task.attempts.length === 1 && (isCommitted || attempt.state === 'running');
+  const lines = isAsPlanned ? [] : [`${taskName(task)}, ${attemptWords(attempt)}`];
+  if (!isCommitted) return lines;
+  if (task.committedTwice) lines.push(`${taskName(task)} is COMMITTED TWICE`);
+  if (stage.winners.size === stage.plan?.tasks) lines.push(`${stageName(stage)}: ${commitWords(stage)}`);
+  return lines;
 }
 
 function jobNews(job: Job): string[] {

@@ -1,8 +1,4 @@
-/**
- * The section "Jobs": stages, tasks and attempts of each job, and which worker committed. Only for runs whose nodes log
- * their jobs. A run has hundreds of jobs, and a job can have thousands of tasks. So the section shows a
- * bounded number, the disturbed ones first, and says what it leaves out.
- */
+/** The report's section "Jobs". A run has too many jobs to show, so those with problems or retries come first. */
 import { callsAt } from '../../../harness/history/operation.ts';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
 import { formatDuration } from '../../../harness/base/time.ts';
@@ -34,7 +30,7 @@ import { framedPage } from '../../../reports/html/frame.ts';
 import type { ExtraSection } from '../../../reports/html/report.ts';
 
 const JOBS_MAX = 20;
-/** Undisturbed jobs only serve for comparison. */
+/** Jobs without retries only serve for comparison. */
 const UNDISTURBED_MAX = 3;
 const STAGES_MAX = 50;
 /** The most attempts on a page. Each job on it gets an equal share. */
@@ -97,7 +93,6 @@ function blameIn({ results, history }: RunRecord): Blame {
   return blame;
 }
 
-/** A complete page for one job, for a file of its own. */
 export function jobPage(job: Job, about: string): string {
   const banner = markup`
     <div class="verdict ${STYLES[job.state]}">
@@ -115,10 +110,10 @@ export function jobsSection(jobs: readonly Job[], blame: Blame): Markup {
   const notable = jobs.length - (byKind.get('without retries')?.length ?? 0);
   const shown = ordered.slice(0, Math.min(JOBS_MAX, notable + UNDISTURBED_MAX));
   const rest = ordered.slice(shown.length);
-  const tally = (own: readonly Job[]): string => {
-    const kinds = [...Map.groupBy(own, (job) => kindOf(job, blame))];
+  const tally = (group: readonly Job[]): string => {
+    const kinds = [...Map.groupBy(group, (job) => kindOf(job, blame))];
     const counts = kinds.map(([kind, { length }]) => `${formatCount(length)} ${kind}`);
-    return `${plural(own.length, 'job')}: ${counts.join(', ')}`;
+    return `${plural(group.length, 'job')}: ${counts.join(', ')}`;
   };
   const attemptsMax = Math.floor(ATTEMPTS_MAX / shown.length);
   const omitted = rest.length === 0 ? '' : `This page omits ${tally(rest)}. The master's log lists all jobs.`;
@@ -149,12 +144,10 @@ function jobCard(
   problem: string | undefined,
   { isOpen, attemptsMax }: { readonly isOpen: boolean; readonly attemptsMax: number },
 ): Markup {
-  const twice = tasksOf(job).filter(({ committedTwice }) => committedTwice);
-  const marks = [
-    problem ?? [],
-    twice.length > 0 ? `${plural(twice.length, 'task')} committed twice` : [],
-  ].flat();
-  const alerts = twice.slice(0, ALERTS_MAX).map((task) => {
+  const duplicated = tasksOf(job).filter((task) => task.committedTwice);
+  const marks = problem === undefined ? [] : [problem];
+  if (duplicated.length > 0) marks.push(`${plural(duplicated.length, 'task')} committed twice`);
+  const alerts = duplicated.slice(0, ALERTS_MAX).map((task) => {
     const commits = task.attempts.filter(({ hasCommitted }) => hasCommitted).map(attemptWords);
     return markup`<p class="alert"><strong>Committed twice: ${taskName(task)}</strong>,
       ${cut(commits.join('; '), LETTERS_MAX.attempt)}.</p>`;
@@ -165,19 +158,19 @@ function jobCard(
         <strong class="wrong">${marks.join('; ')}</strong> <span class="hint">${effortWords(job)}</span></summary>
       ${alerts}
       ${job.error === undefined ? '' : markup`<pre>${cut(job.error, LETTERS_MAX.job)}</pre>`}
-      ${job.stages.size === 0 ? markup`<p>No stage of this job started.</p>` : course(job, attemptsMax)}
+      ${job.stages.size === 0 ? markup`<p>No stage of this job started.</p>` : jobDetails(job, attemptsMax)}
     </details>`;
 }
 
-function course(job: Job, attemptsMax: number): Markup {
+function jobDetails(job: Job, attemptsMax: number): Markup {
   const stages = [...job.stages.values()].slice(0, STAGES_MAX);
-  const all = tasksOf(job);
-  const tasks = firstTasks(all, attemptsMax);
-  const attemptsIn = (own: readonly Task[]): number =>
-    own.reduce((sum, { attempts }) => sum + attempts.length, 0);
+  const allTasks = tasksOf(job);
+  const tasks = firstTasks(allTasks, attemptsMax);
+  const attemptsIn = (counted: readonly Task[]): number =>
+    counted.reduce((sum, { attempts }) => sum + attempts.length, 0);
   const omitted = Object.entries({
     stage: job.stages.size - stages.length,
-    attempt: attemptsIn(all) - attemptsIn(tasks),
+    attempt: attemptsIn(allTasks) - attemptsIn(tasks),
   }).flatMap(([noun, count]) => (count > 0 ? [plural(count, noun)] : []));
   const stageTable = markup`<table>${tableHead('Stage', 'Tasks', '#Took')}
     <tbody>${stages.map(stageRow)}</tbody></table>`;
@@ -194,7 +187,7 @@ function course(job: Job, attemptsMax: number): Markup {
 
 /** The tasks to show, the disturbed ones first, cut off after `attemptsMax` attempts. */
 function firstTasks(tasks: readonly Task[], attemptsMax: number): Task[] {
-  const rank = (task: Task): number => (task.committedTwice ? 0 : isDisturbed(task) ? 1 : 2);
+  const rank = (task: Task): number => (task.committedTwice ? -1 : Number(!isDisturbed(task)));
   let room = attemptsMax;
   return tasks
     .toSorted(
@@ -209,10 +202,9 @@ function firstTasks(tasks: readonly Task[], attemptsMax: number): Task[] {
 
 function stageRow(stage: Stage): Markup {
   const { plan, attempts, from, to } = stage;
-  const notes = [
-    plan === undefined || plan.parents.length === 0 ? [] : `after ${plan.parents.join(' and ')}`,
-    attempts === 1 ? [] : plural(attempts, 'stage attempt'),
-  ].flat();
+  const notes: string[] = [];
+  if (plan !== undefined && plan.parents.length > 0) notes.push(`after ${plan.parents.join(' and ')}`);
+  if (attempts !== 1) notes.push(plural(attempts, 'stage attempt'));
   return markup`<tr><td>${stageName(stage)} <span class="hint">${notes.join(', ')}</span></td>
     <td>${commitWords(stage)}</td>${numberCells(formatDuration(to - from))}</tr>`;
 }

@@ -10,10 +10,9 @@ import { sizeOf } from '../records.ts';
 /** The order of keys: ascending, or any that is the same each time. */
 export type KeyOrder = 'sorted' | 'unsorted';
 
-/** Merges two values of a key. */
 export type Combiner = (a: Json, b: Json) => Json;
 
-/** The memory of a key's place in the table, and of its list. */
+/** The estimated memory of a key's entry in the table, without the key and its values. */
 const PLACE_BYTES = 64;
 
 const encoder = new TextEncoder();
@@ -29,7 +28,6 @@ export function decodeBlock(block: Uint8Array): Json[] {
 }
 
 export class Groups {
-  /** The estimated memory of all keys and values. */
   bytes = 0;
   /** The index of each key in `#held`, so that a record costs one lookup. */
   #places = new Map<Key, number>();
@@ -48,7 +46,8 @@ export class Groups {
       this.bytes += PLACE_BYTES + sizeOf(key) + sizeOf(value);
     } else if (this.#combine) {
       const before = sizeOf(this.#held[place]);
-      this.bytes += sizeOf((this.#held[place] = this.#combine(this.#held[place], value))) - before;
+      this.#held[place] = this.#combine(this.#held[place], value);
+      this.bytes += sizeOf(this.#held[place]) - before;
     } else {
       (this.#held[place] as Json[]).push(value);
       this.bytes += sizeOf(value);
@@ -57,11 +56,14 @@ export class Groups {
 
   /** Empties the table. Sorting is cheap for blocks that are sorted already, because JavaScript's sort merges runs. */
   *drain(order: KeyOrder): Generator<[key: Key, values: Json[]]> {
-    const [places, held] = [this.#places, this.#held];
-    [this.#places, this.#held, this.bytes] = [new Map<Key, number>(), [], 0];
+    const places = this.#places;
+    const held = this.#held;
+    this.#places = new Map();
+    this.#held = [];
+    this.bytes = 0;
     for (const key of order === 'sorted' ? [...places.keys()].sort(compareKeys) : places.keys()) {
-      const own = held[places.get(key) as number];
-      yield [key, this.#combine ? [own] : (own as Json[])];
+      const entry = held[places.get(key) as number];
+      yield [key, this.#combine ? [entry] : (entry as Json[])];
     }
   }
 }

@@ -5,7 +5,7 @@
 import { sometimes } from '../../../harness/node/assertions.ts';
 import type { FileSystem } from '../../dfs/file-system.ts';
 import type { Calls, WithBytes } from '../../lib/calls.ts';
-import { fetchPiece, wholeBlock, type MapOutputs } from '../map-outputs.ts';
+import { fetchPiece, assembleBlock, type MapOutputs } from '../map-outputs.ts';
 import {
   JobError,
   Lost,
@@ -48,7 +48,7 @@ export class Inputs {
     const block =
       'split' in input
         ? await readSplit(files, input.split, limits.beyondBytes).catch(throwAsLost)
-        : await wholeBlock((offset) =>
+        : await assembleBlock((offset) =>
             outputs.read(spillsOf(this.#assignment), input.block, offset, input.spill),
           );
     if (block === undefined) throw new Lost('a spill on the disk is damaged');
@@ -57,9 +57,9 @@ export class Inputs {
 
   async #fetch(input: Extract<Input, { stage: number }>): Promise<Given> {
     const { stage, partition, from } = input;
-    const { sources: all, fetchMs, spillBytes } = this.#assignment;
+    const { fetchMs, spillBytes } = this.#assignment;
     const { calls, limits } = this.#parts;
-    const { [stage]: locations = [] } = all;
+    const { [stage]: locations = [] } = this.#assignment.sources;
     if (locations.length === 0)
       throw new JobError(
         "the job's driver is not deterministic: it created different stages when it was run again; " +
@@ -71,23 +71,21 @@ export class Inputs {
     const piece = async (at: number, offset: number): Promise<WithBytes> => {
       const { location, file } = sources[at];
       const wanted = { attempt: location.attempt, file, partition, offset };
-      return (
-        (await fetchPiece(calls, location.worker, wanted, fetchMs, limits.pieceBytes)) ?? unfetched(location)
-      );
+      const fetched = await fetchPiece(calls, location.worker, wanted, fetchMs, limits.pieceBytes);
+      return fetched ?? throwUnfetched(location);
     };
-    const nameOf = (at: number): string => `${stage}/${partition}/${at}`;
+    const cacheKey = (at: number): string => `${stage}/${partition}/${at}`;
     const blocks: Uint8Array[] = [];
     let at = from;
     for (let bytes = 0; at < sources.length && bytes < Math.min(PART_BYTES, spillBytes); at++) {
-      if (!this.#ahead.has(nameOf(at))) {
+      if (!this.#ahead.has(cacheKey(at))) {
         const next = sources.slice(at, at + limits.fetchesAtOnce).map((_, index) => at + index);
-        await Promise.all(next.map(async (each) => this.#ahead.set(nameOf(each), await piece(each, 0))));
+        await Promise.all(next.map(async (each) => this.#ahead.set(cacheKey(each), await piece(each, 0))));
       }
-      const first = this.#ahead.get(nameOf(at));
-      this.#ahead.delete(nameOf(at));
-      const block =
-        (await wholeBlock((offset) => (offset === 0 ? first : piece(at, offset)))) ??
-        unfetched(sources[at].location);
+      const first = this.#ahead.get(cacheKey(at));
+      this.#ahead.delete(cacheKey(at));
+      const block = await assembleBlock((offset) => (offset === 0 ? first : piece(at, offset)));
+      if (block === undefined) throwUnfetched(sources[at].location);
       blocks.push(block);
       bytes += block.length;
     }
@@ -96,6 +94,6 @@ export class Inputs {
   }
 }
 
-function unfetched(source: Location): never {
+function throwUnfetched(source: Location): never {
   throw new Lost(`no map output came from ${source.worker}`, source);
 }

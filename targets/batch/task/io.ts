@@ -26,7 +26,7 @@ export interface Writer {
   readonly sink: Sink;
   /** The estimated memory of the records that it holds. */
   bytes(): number;
-  /** Encodes these records, and lets go of them. */
+  /** Encodes these records, and empties the writer. */
   take(): readonly Uint8Array[];
 }
 
@@ -35,7 +35,7 @@ export class TaskIo {
   /** The declared inputs that the worker has not given. */
   readonly missing: Input[] = [];
   writer: Writer | undefined;
-  /** Set while the task holds something large that cannot spill. It is the job's error if the memory runs out. */
+  /** Set while the task holds large data that cannot spill. If memory runs out, the job fails with this message. */
   strain: string | undefined;
   readonly #given: readonly Given[];
   #spills = 0;
@@ -45,7 +45,7 @@ export class TaskIo {
     this.spillBytes = spillBytes;
   }
 
-  /** Every source of records asks this after each record, and then calls `flush`. */
+  /** A source of records must check this after each record, and call `flush` if it is true. */
   get isFull(): boolean {
     return this.writer !== undefined && this.writer.bytes() >= this.spillBytes;
   }
@@ -72,7 +72,6 @@ export class TaskIo {
     return found ?? { input, blocks: [], isPart: false };
   }
 
-  /** Declares a split. Returns the reader of its lines. */
   lines(split: Split): () => readonly string[] {
     const [bytes] = this.declare({ split }).blocks;
     return () => linesOf(bytes, split);

@@ -15,14 +15,14 @@ import type { TaskIo, Work } from './io.ts';
 
 const BLOCK_BYTES = 128 * 1024;
 /** A block, and the blocks that wait to be written, take at most this share of `spillBytes`. */
-const SHARE = 1 / 4;
+const SPILL_SHARE = 1 / 4;
 
 /** Some values of a key. The portions of a key follow one another. */
 export interface Portion {
   readonly key: Key;
   readonly values: Json[];
   readonly isLast: boolean;
-  /** About the size of the values as JSON, or 0 if they never left the memory. */
+  /** The approximate size of the values as JSON, or 0 if they were never spilled. */
   readonly bytes: number;
 }
 
@@ -32,7 +32,7 @@ type Take = (portion: Portion) => Work | undefined;
 export class Run {
   readonly blocks: Input[] = [];
   /** The estimated memory of the largest block. A single value can make it much larger than `BLOCK_BYTES`. */
-  widest = 0;
+  blockBytesMax = 0;
   readonly #io: TaskIo;
   #items: Json[] = [];
   #itemBytes = 0;
@@ -44,10 +44,12 @@ export class Run {
   }
 
   *add(key: Key, values: readonly Json[]): Work {
-    const shareBytes = SHARE * this.#io.spillBytes;
+    const shareBytes = SPILL_SHARE * this.#io.spillBytes;
     const blockBytes = Math.min(BLOCK_BYTES, shareBytes);
     for (let at = 0; at < values.length;) {
-      const [from, countAt] = [at, this.#items.push(key, 0) - 1];
+      // The count after the key is known only when the block is full or the values end.
+      const from = at;
+      const countAt = this.#items.push(key, 0) - 1;
       this.#itemBytes += sizeOf(key);
       do {
         this.#items.push(values[at]);
@@ -61,8 +63,8 @@ export class Run {
 
   *flush(): Work {
     if (this.#items.length > 0) this.#endBlock();
-    const blocks = this.#unwritten;
-    [this.#unwritten, this.#unwrittenBytes] = [[], 0];
+    const blocks = this.#unwritten.splice(0);
+    this.#unwrittenBytes = 0;
     if (blocks.length > 0) this.blocks.push(...(yield* this.#io.spill(blocks)));
   }
 
@@ -70,15 +72,16 @@ export class Run {
     const block = encodeBlock(this.#items);
     this.#unwritten.push(block);
     this.#unwrittenBytes += block.length;
-    this.widest = Math.max(this.widest, this.#itemBytes);
-    [this.#items, this.#itemBytes] = [[], 0];
+    this.blockBytesMax = Math.max(this.blockBytesMax, this.#itemBytes);
+    this.#items = [];
+    this.#itemBytes = 0;
   }
 }
 
 /** Merges the runs. If a block of each does not fit into memory, it first merges neighbours into longer runs. */
 export function* merge(io: TaskIo, runs: readonly Run[], take: Take): Work {
-  const widest = runs.reduce((most, run) => Math.max(most, run.widest), 1);
-  const atOnce = Math.max(2, Math.floor(io.spillBytes / widest));
+  const blockBytesMax = runs.reduce((most, run) => Math.max(most, run.blockBytesMax), 1);
+  const atOnce = Math.max(2, Math.floor(io.spillBytes / blockBytesMax));
   if (runs.length <= atOnce) return yield* mergeAtOnce(io, runs, take);
   sometimes(true, 'a merge takes several passes');
   const longer: Run[] = [];
@@ -109,7 +112,8 @@ function* mergeAtOnce(io: TaskIo, runs: readonly Run[], take: Take): Work {
       const input = runs[cursor.run].blocks.at(cursor.nextBlock++);
       if (input === undefined) return;
       const block = yield* io.read(input);
-      [cursor.items, cursor.at] = [decodeBlock(block), 0];
+      cursor.items = decodeBlock(block);
+      cursor.at = 0;
       cursor.bytesPerItem = block.length / cursor.items.length;
     }
     const isLater = (at: number): boolean =>
@@ -118,9 +122,11 @@ function* mergeAtOnce(io: TaskIo, runs: readonly Run[], take: Take): Work {
   }
   for (const run of runs.keys()) yield* enqueue({ run, nextBlock: 0, items: [], at: 0, bytesPerItem: 0 });
   for (let first = queue.shift(); first !== undefined; first = queue.shift()) {
-    const [key, count] = [keyOf(first), first.items[first.at + 1] as number];
-    const values = first.items.slice(first.at + 2, (first.at += 2 + count));
-    const bytes = (2 + count) * first.bytesPerItem;
+    const key = keyOf(first);
+    const end = first.at + 2 + (first.items[first.at + 1] as number);
+    const values = first.items.slice(first.at + 2, end);
+    const bytes = (end - first.at) * first.bytesPerItem;
+    first.at = end;
     yield* enqueue(first);
     const work = take({ key, values, bytes, isLast: queue.length === 0 || keyOf(queue[0]) !== key });
     if (work !== undefined) yield* work;

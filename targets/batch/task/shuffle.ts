@@ -1,7 +1,7 @@
 /**
  * Both sides of a shuffle, in bounded memory. The writing task starts a new file whenever its table is full. The
  * reading task spills a full table to its disk as a sorted run, and merges the runs at the end (runs.ts). So the values
- * of a key come in portions, in the order of the input. A fold takes any number of them, and an array only what fits.
+ * of a key come in portions, in the order of the input. A fold can take any number of values; an array cannot.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import { always, sometimes } from '../../../harness/node/assertions.ts';
@@ -22,7 +22,6 @@ interface Side {
   readonly combine?: Combiner | undefined;
 }
 
-/** Writes one block for each partition. */
 export function shuffleWriter(
   { order, combine }: Side,
   partitions: number,
@@ -55,18 +54,20 @@ export function shuffleReader(
   { order, combine }: Side,
   consumer: Consumer,
 ): () => Work {
-  const audit = { values: 0, isOrdered: true, last: undefined as Portion | undefined };
+  const groups = new Groups(combine);
+  const runs: Run[] = [];
+  /** Only the assertions at the end use this. */
+  const audit = { pendingValues: 0, isOrdered: true, last: undefined as Portion | undefined };
   const consume: Consumer = (portion) => {
     const { last } = audit;
+    const isSorted = order === 'sorted' || runs.length > 0;
     if (last?.isLast === false) audit.isOrdered &&= last.key === portion.key;
-    else if (last !== undefined && (order === 'sorted' || runs.length > 0))
-      audit.isOrdered &&= compareKeys(last.key, portion.key) < 0;
+    else if (last !== undefined && isSorted) audit.isOrdered &&= compareKeys(last.key, portion.key) < 0;
     audit.last = portion;
-    audit.values -= portion.values.length;
+    audit.pendingValues -= portion.values.length;
     consumer(portion);
   };
   let given = io.declare({ stage, partition, from: 0 });
-  const [groups, runs] = [new Groups(combine), [] as Run[]];
   function* spill(): Work {
     const run = new Run(io);
     for (const [key, values] of groups.drain('sorted')) yield* run.add(key, values);
@@ -76,8 +77,9 @@ export function shuffleReader(
   function* collect(items: readonly Json[]): Work {
     for (let at = 0; at < items.length;) {
       const key = items[at++] as Key;
-      audit.values += items[at] as number;
-      for (let left = items[at++] as number; left > 0; left--) groups.add(key, items[at++]);
+      const count = items[at++] as number;
+      audit.pendingValues += count;
+      for (let left = count; left > 0; left--) groups.add(key, items[at++]);
       if (groups.bytes >= io.spillBytes) yield* spill();
     }
   }
@@ -90,21 +92,22 @@ export function shuffleReader(
     if (runs.length > 0) {
       yield* spill();
       const take = combine ? combined(combine, consume) : consume;
-      yield* merge(io, runs, (portion) => (take(portion), io.isFull ? io.flush() : undefined));
+      yield* merge(io, runs, (portion) => {
+        take(portion);
+        return io.isFull ? io.flush() : undefined;
+      });
     }
     for (const [key, values] of groups.drain(order)) {
       consume({ key, values, isLast: true, bytes: 0 });
       if (io.isFull) yield* io.flush();
     }
-    always(
-      audit.isOrdered && audit.last?.isLast !== false,
-      'each key of a shuffle comes once, whole and in order',
-    );
-    always(combine !== undefined || audit.values === 0, 'a shuffle passes on each value once');
+    const isComplete = audit.isOrdered && audit.last?.isLast !== false;
+    always(isComplete, 'each key of a shuffle comes once, whole and in order');
+    always(combine !== undefined || audit.pendingValues === 0, 'a shuffle passes on each value once');
   };
 }
 
-/** Each run has one combined value of a key. This combines those of all runs. */
+/** Each run has one combined value for a key. This combines the values from all runs into one. */
 function combined(combine: Combiner, consume: Consumer): Consumer {
   let earlier: Json[] = [];
   return ({ key, values, isLast }) => {
@@ -114,53 +117,54 @@ function combined(combine: Combiner, consume: Consumer): Consumer {
 }
 
 /** Makes the lines of a round from the values of each key, by its `reduce` or else by its fold. */
-export function reducer(task: Task, of: string, round: AnyRound, sink: Sink): Consumer {
+export function reducer(task: Task, label: string, round: AnyRound, sink: Sink): Consumer {
   if ('fold' in round && !('reduce' in round))
-    return folded(task, of, round, task.user.many(`finish ${of}`, round.finish, sink));
-  return gathered(task, 'reduce', task.user.many(`reduce ${of}`, (round as Round).reduce, sink));
+    return foldValues(task, label, round, task.user.many(`finish ${label}`, round.finish, sink));
+  return gatherValues(task, 'reduce', task.user.many(`reduce ${label}`, (round as Round).reduce, sink));
 }
 
-/** Who needs all values of a key at once, and what to use instead. */
+/** For error messages: the operations that need all values of a key at once, and what to use instead. */
 const ARRAY_TAKERS = {
   reduce: 'the array that reduce takes: give the round start, fold and finish instead of reduce',
   groupByKey: 'the array that groupByKey makes: use foldByKey or reduceByKey instead',
 };
 
-/** Gathers all values of each key in one array. */
-export function gathered(
+export function gatherValues(
   { io, groupBytes }: Task,
   taker: keyof typeof ARRAY_TAKERS,
   take: (key: Key, values: Json[]) => void,
 ): Consumer {
-  let all: Json[] | undefined;
-  let allBytes = 0;
+  let collected: Json[] | undefined;
+  let collectedBytes = 0;
   return ({ key, values, isLast, bytes }) => {
-    if (all === undefined) all = values;
-    else for (const value of values) all.push(value);
-    allBytes += bytes;
+    if (collected === undefined) collected = values;
+    else for (const value of values) collected.push(value);
+    collectedBytes += bytes;
     sometimes(!isLast, 'the values of a key come in portions');
-    if (allBytes > Math.min(groupBytes, io.spillBytes / 4)) {
+    // A key this large is the likely cause if the task runs out of memory.
+    if (collectedBytes > Math.min(groupBytes, io.spillBytes / 4)) {
       io.strain = `the values of the key ${shown(key)} do not fit into ${ARRAY_TAKERS[taker]}`;
-      if (allBytes > groupBytes)
+      if (collectedBytes > groupBytes)
         throw new JobError(
           `${io.strain}, or raise groupBytes above ${groupBytes} if the workers have the memory`,
         );
     }
     if (!isLast) return;
-    take(key, all);
-    [all, allBytes, io.strain] = [undefined, 0, undefined];
+    take(key, collected);
+    collected = undefined;
+    collectedBytes = 0;
+    io.strain = undefined;
   };
 }
 
-/** Folds the values of each key into a state, one by one. */
-export function folded(
+export function foldValues(
   { user }: Task,
-  of: string,
+  label: string,
   functions: { readonly start: UserFunction; readonly fold: UserFunction },
   take: (key: Key, state: unknown) => void,
 ): Consumer {
-  const start = user.one(`start ${of}`, functions.start, asState);
-  const fold = user.one(`fold ${of}`, functions.fold, asState);
+  const start = user.one(`start ${label}`, functions.start, asState);
+  const fold = user.one(`fold ${label}`, functions.fold, asState);
   let state: unknown;
   return ({ key, values, isLast }) => {
     if (state === undefined) state = start(key);

@@ -1,6 +1,6 @@
 /**
- * Broken: every attempt of a task adds to the accumulators. A backup task, or a task that runs again because its output
- * was lost, counts its records a second time. The output is still right.
+ * Wrong on purpose: every attempt of a task adds to the accumulators. A backup task, or a task that runs again because
+ * its output was lost, counts its records a second time. The output is still right.
  */
 import type { NodeProgram } from '../../../harness/node/program.ts';
 import { Commits, type Commit } from '../../batch/commits.ts';

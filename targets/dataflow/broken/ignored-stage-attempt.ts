@@ -1,6 +1,6 @@
 /**
- * Broken: the master identifies the attempt that may commit by its number alone. That keeps a backup task out. But
- * numbers begin at 1 again in each stage attempt, so a task left over from an earlier one commits as well.
+ * Wrong on purpose: the master identifies the attempt that may commit by its number alone. That rejects a backup task.
+ * But numbers begin at 1 again in each stage attempt, so a task left over from an earlier one commits as well.
  */
 import type { NodeProgram } from '../../../harness/node/program.ts';
 import { Commits, type AttemptId } from '../../batch/commits.ts';

@@ -1,6 +1,6 @@
 /**
- * Broken: the master commits every attempt that succeeds. If a straggler and its backup both end, their records are in
- * the output twice.
+ * Wrong on purpose: the master commits every attempt that succeeds. If a straggler and its backup both end, their
+ * records are in the output twice.
  */
 import type { NodeProgram } from '../../../harness/node/program.ts';
 import { Commits } from '../../batch/commits.ts';

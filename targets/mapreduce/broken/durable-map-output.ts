@@ -1,6 +1,6 @@
 /**
- * Broken: map output is thought to be durable. So the master never runs a completed map task again, and a worker that
- * finds no output concludes that there were no records. After a restart of a worker, the result lacks its share.
+ * Wrong on purpose: the master assumes that map output is durable, and never runs a completed map task again. A worker
+ * that finds no output concludes that there were no records. So after a worker restarts, the result lacks its records.
  */
 import type { NodeProgram } from '../../../harness/node/program.ts';
 import { Commits, type Commit } from '../../batch/commits.ts';

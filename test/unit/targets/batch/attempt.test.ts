@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { FunctionRunner } from '../../../../harness/node/functions/function-runner.ts';
 import { Attempt } from '../../../../targets/batch/attempt.ts';
-import { functionsOf } from '../../../../targets/batch/functions.ts';
+import { createFunctions } from '../../../../targets/batch/functions.ts';
 import { mapReduce } from '../../../../targets/mapreduce/rounds.ts';
 
 const TEXT = Buffer.from('a\nb\nc\n');
@@ -12,7 +12,7 @@ const keys = { map: (line) => [[line, 0]], reduce: (key) => [key] };
 
 /** Runs the map task. The call that pauses to write the key `repeated` runs twice. */
 async function attempt(repeated?) {
-  const runner = new FunctionRunner(functionsOf(mapReduce, { keys }), new Uint32Array(1));
+  const runner = new FunctionRunner(createFunctions(mapReduce, { keys }), new Uint32Array(1));
   const keysIn = (blocks = []) => JSON.parse(Buffer.concat(blocks).toString() || '[]').slice(0, 1);
   const written = [];
   const run = async (name, input, deadlineMs) => {
