@@ -12,7 +12,6 @@ import { Primary } from './primary.ts';
 import type { Replica, Replicas } from './replicas.ts';
 import { HEARTBEAT_MS, settingsOf, takeReport } from './settings.ts';
 
-/** The scrubber checks one replica in this time. */
 const SCRUB_MS = 1000;
 /** One in this many heartbeats begins a report of all replicas. */
 const COMPLETE_EVERY = 60;
@@ -24,6 +23,7 @@ export class ChunkServer {
   readonly #replicas: Replicas;
   readonly #incarnation: string;
   readonly #primaries = new Map<ChunkId, Primary>();
+  /** The chunks whose leases were used since the last heartbeat. */
   readonly #used = new Set<ChunkId>();
   /** Removals run one at a time, so that a large folder does not use up the file descriptors. */
   #removals = Promise.resolve();
@@ -31,7 +31,7 @@ export class ChunkServer {
   readonly handlers: Handlers<keyof ServerProtocol> = {
     ping: () => true,
     store: (id, _from, bytes) =>
-      this.#written({ id, version: 0, length: bytes.length }, this.#replicas.store(id, 0, bytes)),
+      this.#logWrite({ id, version: 0, length: bytes.length }, this.#replicas.store(id, 0, bytes)),
     read: (request) => this.#replicas.read(request),
     copy: async ({ id, version, servers, length }) => {
       const bytes = await this.#peers.read(servers, { id, version, range: { offset: 0, length } });
@@ -51,10 +51,8 @@ export class ChunkServer {
     committed: (chunk) => this.#primaryOf(chunk)?.committed ?? null,
     mutate: (request, _from, bytes) => {
       const { id, version, offset } = request;
-      return this.#written(
-        { id, version, length: offset + bytes.length },
-        this.#replicas.mutate(request, bytes),
-      );
+      const receipt = { id, version, length: offset + bytes.length };
+      return this.#logWrite(receipt, this.#replicas.mutate(request, bytes));
     },
   };
 
@@ -69,7 +67,7 @@ export class ChunkServer {
   async start(): Promise<void> {
     await this.#replicas.recover();
     this.#context.log.info('chunk-server-started', { replicas: this.#replicas.index.size });
-    void this.#report();
+    void this.#sendHeartbeats();
     void this.#scrub();
   }
 
@@ -78,8 +76,8 @@ export class ChunkServer {
     return { role: 'chunk-server', replicas: index.size, damaged: damaged.size };
   }
 
-  /** Logs what a client has got onto this disk. The checker `chunk-replication` counts these entries. */
-  async #written(receipt: Receipt, writing: Promise<true | null>): Promise<true | null> {
+  /** Logs a write once it is on disk. The checker `chunk-replication` counts these entries. */
+  async #logWrite(receipt: Receipt, writing: Promise<true | null>): Promise<true | null> {
     const isWritten = await writing;
     if (isWritten) this.#context.log.info('replica-written', receipt);
     return isWritten;
@@ -100,7 +98,7 @@ export class ChunkServer {
     return this.#replicas.index.get(id)?.version === version;
   }
 
-  async #report(): Promise<never> {
+  async #sendHeartbeats(): Promise<never> {
     const { index, damaged } = this.#replicas;
     const { reportMax } = settingsOf(this.#context);
     const unreported = new Set<ChunkId>();
@@ -109,6 +107,7 @@ export class ChunkServer {
       const isComplete = wantsAll || beat % COMPLETE_EVERY === 0 || rarely('report all replicas');
       if (isComplete) for (const id of index.keys()) unreported.add(id);
       const lost = takeReport(new Set(damaged), reportMax);
+      // Remembers each replica as it is now, so that `remove` can skip one that changes before the response arrives.
       const seen = new Map([...takeReport(unreported, reportMax), ...lost].map((id) => [id, index.get(id)]));
       sometimes(unreported.size > 0, 'a report needs several heartbeats');
       const heartbeat: Heartbeat = {
@@ -120,7 +119,11 @@ export class ChunkServer {
       const answer = await this.#master.ask('heartbeat', heartbeat, Infinity);
       wantsAll = answer?.wantsAll === true;
       for (const id of answer?.garbage ?? []) this.#remove(id, seen.get(id));
-      for (const id of answer?.review ?? []) (index.has(id) ? unreported : damaged).add(id);
+      for (const id of answer?.review ?? []) {
+        // The master expects this replica here. If it is not in the index, it is lost.
+        if (index.has(id)) unreported.add(id);
+        else damaged.add(id);
+      }
       for (const [id, { chunk }] of this.#primaries) if (!this.#isCurrent(chunk)) this.#primaries.delete(id);
       await pause(this.#context.timers, HEARTBEAT_MS);
     }

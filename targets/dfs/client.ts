@@ -1,9 +1,8 @@
 /**
- * The client of the tests. Any node can serve a request, so a failure leads to another node. In the workload `files`
- * each key is a folder, and the operations name paths within it. In the others, each key is a file.
+ * The client of the workloads. In the workload `files` each key is a folder, and in the others each key is a file.
  *
- * So all clients can gather at the one node that had no fault. If that node fails while they are idle, each would lose
- * its next operation there. A client that has been idle therefore first checks that its node still reaches the master.
+ * After a failure the client moves to another node, so all clients can gather at the one node that had no fault. If
+ * that node fails while they are idle, each would lose its next operation. So an idle client checks its node first.
  */
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { ClientFactory } from '../../harness/client/client.ts';
@@ -16,8 +15,8 @@ import type { Moves } from './messages.ts';
 const PAUSE_MS = 100;
 /** After so long without an operation, a client checks its node. The check may take this share of the timeout. */
 const CHECK = { idleMs: 1000, share: 0.25 };
-/** The refusals that tell something about the files. An upload that the master has given up tells nothing. */
-const ANSWERS = /^(?:exists|conflict|missing(?=: there is no file))/;
+/** These refusals describe the state of the files, so they count as results. That of an expired upload does not. */
+const RESULT_REFUSALS = /^(?:exists|conflict|missing(?=: there is no file))/;
 
 type Call = (request: string, body: JsonObject) => Promise<Reply>;
 
@@ -70,25 +69,24 @@ async function onFiles(call: Call, f: string, root: string, argument: JsonObject
     return pieceBytes === undefined ? call(f, body) : readInPieces(call, body.path, pieceBytes);
   };
   const reply = await send();
-  const refused = reply.kind === 'refused' ? ANSWERS.exec(reply.error)?.[0] : undefined;
+  const refused = reply.kind === 'refused' ? RESULT_REFUSALS.exec(reply.error)?.[0] : undefined;
   if (refused !== undefined) return answer({ refused });
   if (reply.kind !== 'answer') return reply;
   if (f === 'read') return answer((reply.body as JsonObject).text);
   if (f !== 'list') return reply;
-  return answer(
-    (reply.body as unknown as FileInfo[]).map((file) => [file.path.slice(root.length), file.length]),
-  );
+  const files = reply.body as unknown as FileInfo[];
+  return answer(files.map((file) => [file.path.slice(root.length), file.length]));
 }
 
 /** A file of this workload never changes, so its pieces add up to one read, unless another file takes the path. */
 async function readInPieces(call: Call, path: string, length: number): Promise<Reply> {
-  const files = new Set<Json>();
+  const identities = new Set<Json>();
   for (let offset = 0, text = ''; ; offset += length) {
     const reply = await call('read', { path, offset, length });
     if (reply.kind !== 'answer') return reply;
     const piece = reply.body as { text: string; file: Json };
-    if (files.add(piece.file).size > 1)
-      return { kind: 'refused', error: `${path} was replaced`, details: {} };
+    identities.add(piece.file);
+    if (identities.size > 1) return { kind: 'refused', error: `${path} was replaced`, details: {} };
     text += piece.text;
     if (piece.text.length < length) return answer({ text });
   }
@@ -96,19 +94,19 @@ async function readInPieces(call: Call, path: string, length: number): Promise<R
 
 /** Sends the text in two pieces. Only the last request can make the file appear, so any earlier failure is certain. */
 async function upload(call: Call, path: string, text: string, repeats: boolean): Promise<Reply> {
-  const certain = (reply: Reply): Reply =>
+  const asFailure = (reply: Reply): Reply =>
     reply.kind === 'lost' ? { kind: 'refused', error: reply.error, details: {} } : reply;
   const begun = await call('begin-upload', { path });
-  if (begun.kind !== 'answer') return certain(begun);
+  if (begun.kind !== 'answer') return asFailure(begun);
   const { upload } = begun.body as JsonObject;
   const half = Math.ceil(text.length / 2);
   const chunks: Json[] = [];
   for (const offset of [0, half]) {
     const piece = text.slice(offset, offset + half);
     const sent = await call('upload', { upload, offset, text: piece });
-    if (sent.kind !== 'answer') return certain(sent);
+    if (sent.kind !== 'answer') return asFailure(sent);
     chunks.push(...(sent.body as { chunks: Json[] }).chunks);
-    // The node must refuse the copy. If it does not, a later read shows that.
+    // The node must refuse the repeated piece. If it does not, a later read shows that.
     if (repeats) await call('upload', { upload, offset, base64: Buffer.from(piece).toString('base64') });
   }
   const finished = await call('finish-upload', { upload, path });

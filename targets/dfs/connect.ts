@@ -1,7 +1,4 @@
-/**
- * The client for a program outside the cluster. It stays with one node until that fails. A request goes on to the next
- * node if it never arrived, or if a second copy does no harm.
- */
+/** The client for a program outside the cluster. It retries at the next node only if a second copy does no harm. */
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { ClientContext } from '../../harness/client/client.ts';
 import type { Reply } from '../../harness/cluster/cluster.ts';
@@ -27,7 +24,6 @@ export function connectFiles(addresses: Addresses): RemoteFiles {
   return new RemoteFiles(onAnyNode(connect(addresses)));
 }
 
-/** Tries each node at most once for a request. */
 export function onAnyNode(context: ClientContext): (request: string, body: JsonObject) => Promise<Reply> {
   const call = waryCalls(context);
   const { nodes } = context;

@@ -1,7 +1,4 @@
-/**
- * The file system as a program on one of its nodes uses it. Paths look like `/logs/today`. A folder is only a common
- * prefix of paths, and no file has the path of a folder.
- */
+/** The file system as a program on one of its nodes uses it. A folder is only a common prefix of paths. */
 import type { ByteRange, NodeId } from '../../harness/node/program.ts';
 
 export interface FileInfo {

@@ -1,9 +1,8 @@
 /**
  * The client library, which runs on every node. It asks the master where the chunks are, and exchanges the bytes with
- * the chunk servers. It caches no locations, so each operation sees all that was acknowledged before it began.
+ * the chunk servers. It caches no locations, so each operation sees every write that was acknowledged before it began.
  *
- * A write stores its chunks first and then enters them into the namespace in one step. No other client can see these
- * chunks before, so they need no lease.
+ * A write stores its chunks first, and then adds them to the namespace in one step. So these chunks need no lease.
  */
 import { equal } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -33,7 +32,6 @@ const RETRY = { forMs: 4000, pauseMs: 5 };
 /** Longest wait for a primary, which may wait for its replicas. */
 const PRIMARY_MS = 1.2 * MUTATION_MS;
 
-/** A failure after which another attempt may succeed. */
 class Unavailable extends Error {
   constructor(what: string) {
     super(`unavailable: ${what}`);
@@ -99,7 +97,6 @@ export class Files implements FileSystem {
     await this.create(path, bytes);
   }
 
-  /** Like `write`, and also names the chunks. */
   create(path: string, bytes: Uint8Array): Promise<Receipt[]> {
     return this.#add({ path: filePath(path) }, bytes);
   }
@@ -112,10 +109,7 @@ export class Files implements FileSystem {
     await this.#change({ f: 'remove', path: fileOrFolder(path) });
   }
 
-  /**
-   * Appends the record in one piece, creates the file if necessary, and returns the record's offset. A failed attempt
-   * can leave another copy of the record.
-   */
+  /** Appends the record in one piece, and returns its offset. A failed attempt can leave another copy of it. */
   async append(path: string, bytes: Uint8Array): Promise<{ offset: number; chunk: Receipt }> {
     filePath(path);
     if (bytes.length === 0 || bytes.length > RECORD_BYTES_MAX) {
@@ -123,11 +117,11 @@ export class Files implements FileSystem {
         `bad-request: a record must have 1 to ${RECORD_BYTES_MAX} bytes, got ${bytes.length}`,
       );
     }
-    const record = `${await this.#join()}/${++this.#records}`;
+    const record = `${await this.#openSession()}/${++this.#records}`;
     let wasSent = false;
     return this.#retry(async () => {
       const { chunk, start } = await this.#lease(path).catch((error: unknown) => {
-        // A refusal promises that nothing has happened, but an earlier attempt may have left the record.
+        // A refusal means that nothing has happened, but an earlier attempt may have left the record.
         throw wasSent && error instanceof Refusal ? new Error(error.message) : error;
       });
       wasSent = true;
@@ -135,14 +129,12 @@ export class Files implements FileSystem {
         this.#askPrimary(chunk, 'append', { chunk, record }, bytes),
       );
       always(at >= chunk.length, 'a record comes after those of earlier leases');
-      return {
-        offset: start + at,
-        chunk: { id: chunk.id, version: chunk.version, length: at + bytes.length },
-      };
+      const receipt = { id: chunk.id, version: chunk.version, length: at + bytes.length };
+      return { offset: start + at, chunk: receipt };
     });
   }
 
-  /** Returns the number of a new upload: a hidden file that grows piece by piece. Refuses a taken path early. */
+  /** Returns the number of a new upload: a hidden file that grows piece by piece. Fails early if the path is in use. */
   async beginUpload(path: string): Promise<number> {
     const objection = await this.#askMaster('objection', filePath(path));
     if (objection !== false) throw new Refusal(objection);
@@ -235,26 +227,26 @@ export class Files implements FileSystem {
   }
 
   async #change(change: Change): Promise<void> {
-    const session = await this.#join();
+    const session = await this.#openSession();
     const serial = ++this.#changes;
     const [oldest] = this.#open.add(serial);
     const ask = (): Promise<Answer<'change'>> =>
       this.#askMaster('change', { ticket: { session, serial, oldest }, change });
-    // The first answer can be lost, so the second must be the same.
-    const again = async (first: Answer<'change'>): Promise<Answer<'change'>> => {
+    // A search sometimes repeats a change, as if the first response were lost. The outcome must be the same.
+    const repeat = async (first: Answer<'change'>): Promise<Answer<'change'>> => {
       const second = await ask();
       always(equal(first, second), 'a repeated change has the same outcome', { first, second });
       return second;
     };
-    const asked = rarely('repeat a change') ? ask().then(again) : ask();
+    const asked = rarely('repeat a change') ? ask().then(repeat) : ask();
     const { refused, details, expired } = await asked.finally(() => this.#open.delete(serial));
     if (refused !== undefined) throw new Refusal(refused, details);
     sometimes(expired === true, 'a write must store its chunks again');
     if (expired) throw new Unavailable('the master has changed during the write, or the write took too long');
   }
 
-  /** The session of this incarnation of the node. */
-  async #join(): Promise<number> {
+  /** Returns the session of this incarnation of the node. Concurrent first calls all get the same one. */
+  async #openSession(): Promise<number> {
     const session = this.#session ?? (await this.#askMaster('number', null));
     return (this.#session ??= session);
   }

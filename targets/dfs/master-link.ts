@@ -1,6 +1,6 @@
 /**
  * How a node reaches the acting master. It asks the replica that answered last, follows the hint of one that does not
- * lead, and moves on from one that is silent. Every request to the master may be repeated: a change has a ticket.
+ * lead, and moves on from one that is silent. Any request is safe to repeat, because changes have tickets.
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
@@ -10,7 +10,7 @@ import type { Peers } from './peers.ts';
 import { settingsOf } from './settings.ts';
 
 const TIMEOUT_MS = 5000;
-/** How long one replica has to answer. The time grows with each silence, because the master may only be slow. */
+/** The timeout for one replica. It grows after each timeout, because the master may only be slow. */
 const ATTEMPT_MS = { first: 400, more: 200, longest: 2000 };
 /** Pause after a hint. The leader that it names may not be ready. */
 const HINT_MS = 20;
@@ -19,13 +19,13 @@ export class MasterLink {
   readonly #context: NodeContext;
   readonly #peers: Peers;
   readonly #masters: readonly NodeId[];
-  #latest: NodeId;
+  #lastResponder: NodeId;
 
   constructor(context: NodeContext, peers: Peers) {
     this.#context = context;
     this.#peers = peers;
     this.#masters = settingsOf(context).masters;
-    [this.#latest] = this.#masters;
+    [this.#lastResponder] = this.#masters;
   }
 
   /** Resolves with null if the master cannot serve the request, and with undefined if no master answers. */
@@ -38,11 +38,11 @@ export class MasterLink {
     const masters = this.#masters;
     const deadline = clock.monotonic() + timeoutMs;
     let attemptMs = masters.length === 1 ? Infinity : ATTEMPT_MS.first;
-    for (let master = this.#latest; clock.monotonic() < deadline;) {
+    for (let master = this.#lastResponder; clock.monotonic() < deadline;) {
       const transfer = { timeoutMs: Math.min(attemptMs, deadline - clock.monotonic()) };
       const reply = await this.#peers.ask(master, 'master', { f, request: request as Json }, transfer);
       if (reply && 'answer' in reply) {
-        this.#latest = master;
+        this.#lastResponder = master;
         return reply.answer as Answer<F> | null;
       }
       if (reply) await pause(timers, HINT_MS);

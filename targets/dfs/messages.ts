@@ -4,7 +4,6 @@ import type { ByteRange, NodeId } from '../../harness/node/program.ts';
 
 export type ChunkId = number;
 
-/** What the master knows about a chunk. */
 export type Chunk = Readonly<{
   id: ChunkId;
   /** Grows when a lease begins and when it ends. */
@@ -17,7 +16,6 @@ export type Chunk = Readonly<{
   lease?: Readonly<{ primary: NodeId; life: string }>;
 }>;
 
-/** A chunk, and the offset in its file at which it starts. */
 export type Located = Readonly<{ chunk: Chunk; start: number }>;
 
 /** Says that the first `length` bytes of this version of a chunk are on disk. */
@@ -62,7 +60,6 @@ export interface MasterProtocol {
     path: string;
     range: ByteRange;
   }): { first: ChunkId | null; chunks: Located[] } | 'missing';
-  /** The last chunk of the file, with a lease. */
   lease(path: string): Located | 'missing' | null;
   /** Ends a lease that does not work, or whose chunk is full. */
   revoke(chunk: Chunk): true;
@@ -84,7 +81,6 @@ export interface ServerProtocol {
   read(request: { id: ChunkId; version: number; range: ByteRange }): Uint8Array | null;
   /** Fetches a replica from one of the chunk's servers. */
   copy(chunk: Chunk): true | null;
-  /** Moves the replica to the chunk's next version. */
   advance(chunk: Chunk): { length: number; life: string } | null;
   /** To the primary. The answer is the offset of the record in the chunk. */
   append(request: { chunk: Chunk; record: string }): number | null;

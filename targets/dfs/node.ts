@@ -30,7 +30,7 @@ export function startFileSystem(context: NodeContext, replaced: Partial<typeof C
   return start(context, startAnyMaster, replaced);
 }
 
-/** The same for a service that has a single master itself. Its program then has no Raft in it. */
+/** For a service that has a single master itself. Its bundle then does not contain Raft. */
 export function startWithLoneMaster(context: NodeContext): Started {
   if (settingsOf(context).masters.length > 1)
     throw new UsageError('option "masterReplicas" must be 1, because this service has a single master');

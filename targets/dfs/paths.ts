@@ -7,7 +7,6 @@ const PATH = /^(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+$/u;
 /** The folder of unfinished uploads. It is outside of `/`, so no user can name it. */
 export const UPLOADS = 'uploads';
 
-/** Returns the path, or throws a Refusal. */
 export function filePath(path: string): string {
   if (!fits(path, KEY_BYTES_MAX))
     throw new Refusal(`bad-request: a path must have at most ${KEY_BYTES_MAX} bytes as JSON`);
@@ -22,10 +21,11 @@ export function fileOrFolder(path: string): string {
   return path === '/' ? '' : filePath(path.replace(/\/$/, ''));
 }
 
-/** All folders that contain the file. */
 export function foldersOf(path: string): string[] {
   return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
 }
+
+// The messages of refusals.
 
 export function missing(path: string): string {
   return path.startsWith(UPLOADS)
@@ -33,11 +33,11 @@ export function missing(path: string): string {
     : `missing: there is no file ${path}`;
 }
 
-export function isFolder(path: string): string {
+export function pathIsFolder(path: string): string {
   return `conflict: ${path} is a folder, so it cannot be a file; remove it, or choose another path`;
 }
 
-export function isFile(folder: string, path: string): string {
+export function ancestorIsFile(folder: string, path: string): string {
   return `conflict: ${folder} is a file, so it cannot hold ${path}; remove it, or choose another path`;
 }
 

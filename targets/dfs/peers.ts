@@ -1,9 +1,9 @@
 /**
  * Typed requests to other nodes, and the choice among servers that could all answer one.
  *
- * A dead server and a busy one look alike. So a late request stays open while another server is asked as well, and
- * the late server is a suspect until it answers a ping. Suspects are asked only if the others are not enough. A dead
- * server then costs one wait, and a busy one loses no work.
+ * A dead server and a busy one look alike. So a request that is late stays open while another server is asked as well.
+ * The late server is a suspect until it answers a ping, and suspects are asked only if the others are not enough. So a
+ * dead server delays only one request, and the work of a busy server is not wasted.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { rarely } from '../../harness/node/assertions.ts';
@@ -51,7 +51,8 @@ export class Peers {
   ): Promise<Answer<F> | null | undefined> {
     const message = { f, call: ++this.#count, body: request as Json };
     const answer = await this.#calls.transfer(to, message, { timeoutMs: TIMEOUT_MS, ...transfer });
-    return answer && (('value' in answer.body ? answer.body.value : answer.bytes) as Answer<F> | null);
+    if (answer === undefined) return undefined;
+    return ('value' in answer.body ? answer.body.value : answer.bytes) as Answer<F> | null;
   }
 
   /** Asks as few of the servers as possible, in their order. The result can have fewer answers than are needed. */
@@ -64,29 +65,34 @@ export class Peers {
     const lateMs = LATE.ms + (transfer.bytes?.length ?? transfer.answerBytes ?? 0) / LATE.bytesPerMs;
     const unasked = servers.toSorted((a, b) => Number(this.#suspects.has(a)) - Number(this.#suspects.has(b)));
     const answers = new Map<NodeId, Answer<F>>();
-    const [open, timely] = [new Set<NodeId>(), new Set<NodeId>()];
+    // The servers that have not responded yet, and those of them that are not late.
+    const pending = new Set<NodeId>();
+    const onTime = new Set<NodeId>();
     return new Promise((resolve) => {
       const proceed = (): void => {
-        const goal = (): number => (this.#suspects.has(unasked[0]) ? needed : wanted);
-        while (unasked.length > 0 && answers.size + timely.size < goal())
+        while (unasked.length > 0) {
+          const goal = this.#suspects.has(unasked[0]) ? needed : wanted;
+          if (answers.size + onTime.size >= goal) break;
           void askOne(unasked.splice(0, 1)[0]);
-        const isEnough = answers.size >= (timely.size === 0 ? needed : wanted);
-        if (!isEnough && open.size > 0) return;
+        }
+        const isEnough = answers.size >= (onTime.size === 0 ? needed : wanted);
+        if (!isEnough && pending.size > 0) return;
+        // Late responses call `proceed` again, and must not cause further requests.
         unasked.length = 0;
         resolve(new Map(answers));
       };
       const askOne = async (server: NodeId): Promise<void> => {
-        open.add(server);
-        timely.add(server);
+        pending.add(server);
+        onTime.add(server);
         const cancel = this.#context.timers.after(rarely('take an answer for late') ? 0 : lateMs, () => {
-          timely.delete(server);
+          onTime.delete(server);
           void this.#suspect(server);
           proceed();
         });
         const answer = await this.ask(server, f, request, transfer);
         cancel();
-        open.delete(server);
-        timely.delete(server);
+        pending.delete(server);
+        onTime.delete(server);
         if (answer !== null && answer !== undefined) answers.set(server, answer);
         proceed();
       };

@@ -21,7 +21,6 @@ export class Primary {
   /** The offset of each record by its name, so that a duplicate request appends nothing. */
   readonly #offsets = new Map<string, number>();
   readonly #waiting: Uint8Array[] = [];
-  /** The offset of the next record. */
   #end: number;
   #committed: number;
   /** Resolves after all mutations so far, with whether they succeeded. */
@@ -35,7 +34,6 @@ export class Primary {
     this.#end = this.#committed = chunk.length;
   }
 
-  /** The length that all replicas have reached. */
   get committed(): number {
     return this.#committed;
   }
@@ -49,7 +47,7 @@ export class Primary {
       this.#waiting.push(bytes);
       if (this.#waiting.length === 1) this.#mutations = this.#mutations.then((ok) => ok && this.#mutate());
     }
-    // Waits even if the record does not fit. Its client will revoke the lease, which would fail earlier records.
+    // This also waits if the record does not fit. Its client will revoke the lease, which would fail earlier records.
     await this.#mutations;
     const offset = this.#offsets.get(record);
     return offset !== undefined && offset < this.#committed ? offset : null;

@@ -1,8 +1,6 @@
 /**
- * The file system for a program outside the cluster, through the client port of any one node. Files travel in pieces,
- * so their size does not matter for the memory on either side.
- *
- * An operation rejects with a `Refusal` if the node has refused it. After any other error its outcome is unknown.
+ * The file system for a program outside the cluster. Files travel in pieces, so they can have any size. An operation
+ * rejects with a `Refusal` if the node has refused it. After any other error its outcome is unknown.
  */
 import type { Reply } from '../../harness/cluster/cluster.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
@@ -50,7 +48,7 @@ export class RemoteFiles {
       } else {
         upload ??= ((await this.#ask('begin-upload', { path })) as { upload: number }).upload;
         await this.#ask('upload', { upload, offset, base64 }).catch((error: unknown) => {
-          // A piece that was sent to a second node may find that it is there already.
+          // A piece that was retried at a second node may be stored already. The refusal then has the new length.
           if (!(error instanceof Refusal && error.details.length === offset + piece.length)) throw error;
         });
       }

@@ -23,10 +23,11 @@ export type Replica = Readonly<{
   length: number;
   checksums: readonly number[];
 }>;
+/** The index's journal has replicas, tombstones with the version that was `removed`, and the value of `#forgotten`. */
 type Entry = Replica | Readonly<{ id: ChunkId; removed: number }> | Readonly<{ forgotten: ChunkId }>;
 
 const fileOf = (id: ChunkId): string => `chunk-${id}`;
-const empty = (id: ChunkId, version: number): Replica => ({ id, version, length: 0, checksums: [] });
+const emptyReplica = (id: ChunkId, version: number): Replica => ({ id, version, length: 0, checksums: [] });
 
 /** Extends the last block's checksum without reading the block, so that damage in it can still be found. */
 function extended(replica: Replica, bytes: Uint8Array, { blockBytes }: Limits): Replica {
@@ -76,22 +77,21 @@ export class Replicas {
   read({ id, version, range }: Request<'read'>): Promise<Uint8Array | null> {
     return this.#serially(id, async (replica) => {
       if (replica === undefined || replica.version < version) return null;
-      return this.#checked(replica, range);
+      return this.#readVerified(replica, range);
     });
   }
 
-  /** Checks all blocks of the replica. */
   scrub(id: ChunkId): Promise<void> {
     return this.#serially(id, async (replica) => {
-      if (replica !== undefined) await this.#checked(replica, { offset: 0, length: replica.length });
+      if (replica !== undefined) await this.#readVerified(replica, { offset: 0, length: replica.length });
     });
   }
 
   /** Stores a whole replica. A late request never shortens a newer replica or lowers its version. */
   store(id: ChunkId, version: number, bytes: Uint8Array): Promise<true | null> {
-    return this.#serially(id, async (old = empty(id, version)) => {
+    return this.#serially(id, async (old = emptyReplica(id, version)) => {
       if (old.version > version && old.length !== bytes.length) return null;
-      const stored = extended(empty(id, Math.max(version, old.version)), bytes, this.#limits);
+      const stored = extended(emptyReplica(id, Math.max(version, old.version)), bytes, this.#limits);
       if (old.version >= version && old.length === bytes.length)
         always(equal(old.checksums, stored.checksums), 'the bytes of a chunk never change', { id, version });
       await this.#log(stored);
@@ -107,23 +107,24 @@ export class Replicas {
    * the chunk's length. A damaged replica refuses, because the master may give up all others for it.
    */
   advance({ id, version, length, lease }: Chunk): Promise<number | null> {
-    return this.#serially(id, async (replica = empty(id, 0)) => {
-      const kept = lease === undefined ? length : replica.length;
-      if (replica.version === version + 1 && replica.length === kept) return kept;
+    return this.#serially(id, async (replica = emptyReplica(id, 0)) => {
+      const beginsLease = lease === undefined;
+      const kept = beginsLease ? length : replica.length;
+      const isRepeated = replica.version === version + 1 && replica.length === kept;
+      if (isRepeated) return kept;
       if (replica.version !== version || (this.#tombstones.get(id) ?? 0) > version) return null;
-      if (lease === undefined && id <= this.#forgotten) return null;
+      if (beginsLease && id <= this.#forgotten) return null;
       always(replica.length >= length, 'a current replica has all committed bytes', { id, version });
       sometimes(replica.length > kept, 'a new lease cuts a replica');
-      const bytes = await this.#checked(replica, { offset: 0, length: kept });
+      const bytes = await this.#readVerified(replica, { offset: 0, length: kept });
       if (bytes === null) return null;
-      // The lease is ending. Replacing the file closes the descriptor that the appends have kept open.
-      if (lease !== undefined) await this.#context.disk.replace(fileOf(id), bytes);
-      await this.#log(extended(empty(id, version + 1), bytes, this.#limits));
+      // Replacing the file closes the descriptor that the appends of the lease have kept open.
+      if (!beginsLease) await this.#context.disk.replace(fileOf(id), bytes);
+      await this.#log(extended(emptyReplica(id, version + 1), bytes, this.#limits));
       return kept;
     });
   }
 
-  /** Appends bytes for the primary of this version. */
   mutate({ id, version, offset }: Request<'mutate'>, bytes: Uint8Array): Promise<true | null> {
     const { disk, failPoint } = this.#context;
     return this.#serially(id, async (replica) => {
@@ -137,10 +138,8 @@ export class Replicas {
       disk.append(fileOf(id), bytes);
       await disk.sync(fileOf(id));
       failPoint('before-mutation-logged');
-      sometimes(
-        offset % this.#limits.blockBytes > 0 && offset > this.#limits.blockBytes,
-        'an append extends a later block',
-      );
+      const { blockBytes } = this.#limits;
+      sometimes(offset % blockBytes > 0 && offset > blockBytes, 'an append extends a later block');
       await this.#log(extended(replica, bytes, this.#limits));
       return true;
     });
@@ -161,7 +160,7 @@ export class Replicas {
     return crc32(block) === checksum;
   }
 
-  async #checked(replica: Replica, { offset, length }: ByteRange): Promise<Uint8Array | null> {
+  async #readVerified(replica: Replica, { offset, length }: ByteRange): Promise<Uint8Array | null> {
     const { id, checksums } = replica;
     const { blockBytes } = this.#limits;
     if (offset + length > replica.length) return null;
@@ -169,16 +168,16 @@ export class Replicas {
     const start = offset - (offset % blockBytes);
     const end = Math.min(replica.length, Math.ceil((offset + length) / blockBytes) * blockBytes);
     const bytes = await this.#context.disk.read(fileOf(id), { offset: start, length: end - start });
-    if (bytes?.length !== end - start) return this.#foundDamage(id, start, 'length');
+    if (bytes?.length !== end - start) return this.#markDamaged(id, start, 'length');
     for (let at = start; at < end; at += blockBytes) {
       const block = bytes.subarray(at - start, at - start + blockBytes);
-      if (!this.isIntact(block, checksums[at / blockBytes])) return this.#foundDamage(id, at, 'checksum');
+      if (!this.isIntact(block, checksums[at / blockBytes])) return this.#markDamaged(id, at, 'checksum');
     }
     if (bytes.length === replica.length) this.damaged.delete(id);
     return bytes.subarray(offset - start, offset - start + length);
   }
 
-  #foundDamage(id: ChunkId, offset: number, cause: 'length' | 'checksum'): null {
+  #markDamaged(id: ChunkId, offset: number, cause: 'length' | 'checksum'): null {
     if (!this.damaged.has(id)) this.#context.log.warn('replica-damaged', { id, offset, cause });
     this.damaged.add(id);
     return null;
@@ -189,7 +188,7 @@ export class Replicas {
     const { disk } = this.#context;
     const { id, length } = replica;
     if ((await disk.read(fileOf(id), { offset: length, length: 1 }))?.length !== 1) return true;
-    const bytes = await this.#checked(replica, { offset: 0, length });
+    const bytes = await this.#readVerified(replica, { offset: 0, length });
     if (bytes !== null) await disk.replace(fileOf(id), bytes);
     return bytes !== null;
   }
@@ -207,11 +206,11 @@ export class Replicas {
 
   #apply(entry: Entry): void {
     if ('forgotten' in entry) this.#forgotten = entry.forgotten;
-    else if ('removed' in entry) this.#bury(entry.id, entry.removed);
+    else if ('removed' in entry) this.#addTombstone(entry.id, entry.removed);
     else this.#index.set(entry.id, entry);
   }
 
-  #bury(id: ChunkId, version: number): void {
+  #addTombstone(id: ChunkId, version: number): void {
     this.#index.delete(id);
     if (version > 0) this.#tombstones.set(id, version);
     if (this.#tombstones.size <= this.#limits.tombstonesKept) return;

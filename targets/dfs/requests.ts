@@ -1,7 +1,4 @@
-/**
- * The client port, which is the same on every node. It speaks JSON, so bytes are given as `base64`, or as `text` by a
- * person with curl. A malformed request gets a refusal that names the field.
- */
+/** The requests of clients, which every node serves. They are JSON, so file contents are `base64` or `text`. */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { RequestHandler } from '../../harness/node/program.ts';
 import { malformed, textOf } from '../lib/requests.ts';
@@ -22,7 +19,7 @@ export function requestsFor(files: Files): Readonly<Record<string, RequestHandle
     read: (body) => read(files, { offset: 0, length: PIECE_BYTES, as: 'text', ...body }),
     write: async (body) => ({ chunks: await files.create(textOf(body, 'path'), bytesOf(body)) }),
     append: (body) => files.append(textOf(body, 'path'), bytesOf(body)),
-    rename: (body) => files.rename(movesOf(body)).then(done),
+    rename: (body) => files.rename(parseMoves(body)).then(done),
     remove: (body) => files.remove(textOf(body, 'path')).then(done),
     'begin-upload': async (body) => ({ upload: await files.beginUpload(textOf(body, 'path')) }),
     upload: async (body) => ({
@@ -52,15 +49,16 @@ function numberOf(body: JsonObject, field: string): number {
 }
 
 function bytesOf(body: JsonObject): Uint8Array {
-  const bytes = decoded(body);
+  const bytes = decodeContent(body);
   if (bytes.length <= PIECE_BYTES) return bytes;
   const field = 'text' in body ? 'text' : 'base64';
   throw malformed(field, `must hold at most ${PIECE_BYTES} bytes; send a larger file with begin-upload`);
 }
 
-function decoded(body: JsonObject): Uint8Array {
-  if ('text' in body === 'base64' in body) throw malformed('text', 'or "base64" must be given, but not both');
-  if ('text' in body) return Buffer.from(textOf(body, 'text'));
+function decodeContent(body: JsonObject): Uint8Array {
+  const hasText = 'text' in body;
+  if (hasText === 'base64' in body) throw malformed('text', 'or "base64" must be given, but not both');
+  if (hasText) return Buffer.from(textOf(body, 'text'));
   const base64 = textOf(body, 'base64');
   const bytes = Buffer.from(base64, 'base64');
   // Node's decoder silently skips invalid characters, so the length is checked.
@@ -68,7 +66,7 @@ function decoded(body: JsonObject): Uint8Array {
   throw malformed('base64', 'must be Base64, with padding and without line breaks');
 }
 
-function movesOf({ moves }: JsonObject): Moves {
+function parseMoves({ moves }: JsonObject): Moves {
   const isMove = (move: unknown): move is [string, string] =>
     Array.isArray(move) && move.length === 2 && move.every((path) => typeof path === 'string');
   if (Array.isArray(moves) && moves.every(isMove)) return moves;

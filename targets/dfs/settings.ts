@@ -33,7 +33,6 @@ const size = between(1024, PIECE_BYTES_MAX);
 const OPTIONS = {
   /** Number of nodes that hold a replica of the master. A cluster with fewer nodes has a lone master. */
   masterReplicas: option(count, 1),
-  /** Number of replicas that a chunk should have. */
   replicas: option(count, 3),
   /** Size of the chunks into which a write is cut. */
   chunkBytes: option(size, MIB),
@@ -60,10 +59,7 @@ type Options = OptionValues<typeof OPTIONS>;
 /** These suit a service that builds on the file system and has a single master itself. */
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/**
- * The values that a search draws, also for the services on top. Tiny chunks are left out, because a run would spend its
- * time on a few large files.
- */
+/** The ranges that a search picks from. Tiny chunks are left out, because large files would take the whole run. */
 export const SEARCHED: Readonly<Record<string, OptionRange>> = {
   replicas: { oneOf: [2, 3, 4] },
   chunkBytes: { oneOf: [4000, 10_000, 20_000] },
@@ -89,10 +85,10 @@ export interface Settings extends Options {
 
 export function settingsOf({ id, peers, options }: NodeContext): Settings {
   const [given, others] = splitOptions(OPTIONS, options);
-  const own = parseOptions('dfs', OPTIONS, given);
+  const parsed = parseOptions('dfs', OPTIONS, given);
   const nodes = [id, ...peers].sort(inOrder);
-  const masters = nodes.slice(0, nodes.length < own.masterReplicas ? 1 : own.masterReplicas);
+  const masters = nodes.slice(0, nodes.length < parsed.masterReplicas ? 1 : parsed.masterReplicas);
   const servers = masters.length === 1 ? nodes.slice(1) : nodes;
-  const replicasMin = Math.min(2, own.replicas, servers.length);
-  return { ...own, masters, servers, replicasMin, others };
+  const replicasMin = Math.min(2, parsed.replicas, servers.length);
+  return { ...parsed, masters, servers, replicasMin, others };
 }

@@ -1,7 +1,4 @@
-/**
- * Limits the chunks that a node's client library has under way. A link drops messages when its queue is full, and
- * sending them again would only fill it further.
- */
+/** Limits the bytes that a node has in transit, because a link drops messages when its queue is full. */
 import { sometimes } from '../../harness/node/assertions.ts';
 
 /** Number of chunks that one operation transfers at a time. */
@@ -12,7 +9,6 @@ export class Transfers {
   #bytes = 0;
   readonly #waiting: (() => void)[] = [];
 
-  /** @param bytesMax a transfer waits while all operations together have this many bytes under way */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }

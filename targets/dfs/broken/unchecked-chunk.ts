@@ -1,5 +1,5 @@
 /**
- * Wrong on purpose: a chunk server serves what it reads from its disk, without a look at the checksums.
+ * Wrong on purpose: a chunk server serves what it reads from its disk, without verifying the checksums.
  *
  * A disk can return wrong bytes and report no error. The two intact replicas do not help, because the reader has no
  * reason to ask for them.

@@ -27,9 +27,8 @@ export async function run(action: Action, args: readonly string[], options: Opti
     await action(files, args, options);
   } catch (error) {
     const message = printable(messageOf(error));
-    throw error instanceof Refusal || error instanceof UsageError
-      ? new UsageError(message)
-      : new HarnessError(message);
+    const isUsageError = error instanceof Refusal || error instanceof UsageError;
+    throw isUsageError ? new UsageError(message) : new HarnessError(message);
   }
 }
 
@@ -56,7 +55,7 @@ export async function put(files: RemoteFiles, [local, to = '/']: readonly string
   if (local === '-' && to.endsWith('/'))
     throw new UsageError('put -: standard input needs a destination file name, such as /notes.txt');
   const path = resolveDestination(to, local);
-  await withLocal(`read ${local}`, async () => {
+  await explainLocalErrors(`read ${local}`, async () => {
     const total = local === '-' ? 0 : statSync(local).size;
     await files.put(path, withProgress(path, total, local === '-' ? process.stdin : createReadStream(local)));
   });
@@ -70,7 +69,7 @@ export async function get(files: RemoteFiles, [path, to = '-']: readonly string[
   const isShown = to === '-' && process.stdout.isTTY;
   const pieces = isShown ? asText(files.get(path)) : withProgress(path, file.length, files.get(path));
   const sink = to === '-' ? process.stdout : createWriteStream(local);
-  await withLocal(`write ${local}`, () => pipeline(pieces, sink, { end: to !== '-' }));
+  await explainLocalErrors(`write ${local}`, () => pipeline(pieces, sink, { end: to !== '-' }));
 }
 
 export async function append(files: RemoteFiles, [path, line]: readonly string[]): Promise<void> {
@@ -121,7 +120,7 @@ async function listExisting(files: RemoteFiles, path: string): Promise<readonly 
 }
 
 /** Turns a local I/O error into "cannot <what>". A reader that closes its pipe early (`| head`) is no error. */
-async function withLocal(what: string, work: () => Promise<void>): Promise<void> {
+async function explainLocalErrors(what: string, work: () => Promise<void>): Promise<void> {
   try {
     await work();
   } catch (error) {

@@ -1,7 +1,4 @@
-/**
- * `splitbrain dfs`: the files of a running cluster, for a person at a terminal.
- * Standard output has only results, so the commands work in pipes.
- */
+/** `splitbrain dfs`: commands for the files of a running cluster. Standard output has only results, to suit pipes. */
 import { Command, Option } from 'commander';
 import { append, get, list, move, put, remove, run, type Action } from './actions.ts';
 

@@ -2,11 +2,11 @@
  * Garbage collection. A replica is garbage unless the namespace lists it, or may list it soon. This one rule covers
  * removed files, stale replicas, and the remains of writes and copies that failed.
  *
- * The master never orders a removal, because a late order could hit a newer replica. Instead, a server names replicas
- * in its heartbeat. The master answers which of them are garbage, and suggests which to name next. If a suggestion is
- * lost, the server's next complete report makes up for it.
+ * The master never orders a removal, because a late order could remove a newer replica. Instead, a server lists
+ * replicas in its heartbeat. The master responds with those that are garbage, and with those that the server should
+ * list next (`review`). If that response is lost, the server's next complete report has these replicas too.
  *
- * A deposed master would take the chunks of its successor for garbage. So the answer waits until the log is `durable`.
+ * A deposed master would regard the chunks of its successor as garbage. So the response waits until the log is durable.
  */
 import { always, rarely } from '../../../harness/node/assertions.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
@@ -23,10 +23,9 @@ export class Garbage {
   /** The uploads at the last tick, each with the time since which it has not grown. */
   #uploads = new Map<File, { readonly chunks: number; readonly since: number }>();
   readonly #review: ReadonlyMap<NodeId, Set<ChunkId>>;
-  /** The servers that have reported all their replicas to this master. */
-  readonly #surveyed = new Set<NodeId>();
+  readonly #fullyReported = new Set<NodeId>();
   /** The replicas that each server was last told to remove. Only an assertion uses them. */
-  readonly #condemned = new Map<NodeId, ReadonlySet<ChunkId>>();
+  readonly #lastGarbage = new Map<NodeId, ReadonlySet<ChunkId>>();
   readonly #abandonedMs: number;
   readonly #reportMax: number;
 
@@ -39,8 +38,8 @@ export class Garbage {
     master.namespace.observe((id, before, after) => {
       this.#reserved.delete(id);
       if (before === undefined && after !== undefined) {
-        const isCondemned = after.servers.some((server) => this.#condemned.get(server)?.has(id) === true);
-        always(!isCondemned, 'no replica of a new chunk was called garbage', { id });
+        const wasGarbage = after.servers.some((server) => this.#lastGarbage.get(server)?.has(id) === true);
+        always(!wasGarbage, 'no replica of a new chunk was called garbage', { id });
       }
       for (const server of before?.servers ?? []) {
         if (after?.servers.includes(server) !== true) this.#review.get(server)?.add(id);
@@ -55,7 +54,6 @@ export class Garbage {
     return id;
   }
 
-  /** Gives up the chunks of a write that has failed. */
   release(chunks: readonly Chunk[]): void {
     for (const { id, servers } of chunks) {
       this.#reserved.delete(id);
@@ -90,17 +88,17 @@ export class Garbage {
     const isListed = (id: ChunkId): boolean => namespace.chunks.get(id)?.servers.includes(server) === true;
     const review = this.#review.get(server) ?? new Set();
     if (isComplete) {
-      this.#surveyed.add(server);
+      this.#fullyReported.add(server);
       // A server with a new disk learns here which replicas it has lost.
       const reported = new Set(held);
       for (const id of namespace.chunks.keys()) if (!reported.has(id) && isListed(id)) review.add(id);
     }
     const garbage = held.filter((id) => !isListed(id) && !busy.has(id) && !this.isReserved(id));
-    if (garbage.length > 0) this.#condemned.set(server, new Set(garbage));
+    if (garbage.length > 0) this.#lastGarbage.set(server, new Set(garbage));
     return {
       garbage,
       review: takeReport(review, this.#reportMax),
-      wantsAll: !this.#surveyed.has(server),
+      wantsAll: !this.#fullyReported.has(server),
     };
   }
 }

@@ -4,7 +4,7 @@
  * So a change of leader looks like a restart of a lone master.
  *
  * A deposed master may not know it yet. But `durable` asks a majority, as a read does, so such a master never answers:
- * it grants no lease, moves no version, and calls no replica garbage. What it sent earlier is just a late message.
+ * it grants no lease, changes no version, and has no replica removed. Its earlier requests count as late messages.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { NodeContext, NodeId, NodeStatus, NodeTimers } from '../../../harness/node/program.ts';
@@ -50,8 +50,7 @@ export class MasterReplica extends RaftNode {
   readonly #makeMaster: MakeMaster;
   /** The master of this term, once it has started. */
   #master: Master | undefined;
-  /** The requests that the master has not answered yet. */
-  readonly #open = new Set<(reply: MasterReply) => void>();
+  readonly #pendingReplies = new Set<(reply: MasterReply) => void>();
 
   constructor(context: NodeContext, storage: Storage, makeMaster: MakeMaster) {
     super(context, storage);
@@ -66,17 +65,13 @@ export class MasterReplica extends RaftNode {
   }
 
   handle(call: MasterCall, from: NodeId): Promise<MasterReply> {
-    return new Promise((resolve) => {
-      if (this.#master === undefined) {
-        resolve({ leader: this.leader });
-        return;
-      }
-      this.#open.add(resolve);
-      void this.#master
-        .handle(call, from)
-        .then(resolve)
-        .finally(() => this.#open.delete(resolve));
-    });
+    if (this.#master === undefined) return Promise.resolve({ leader: this.leader });
+    const { promise, resolve } = Promise.withResolvers<MasterReply>();
+    // `leadershipLost` responds in the master's place, because a deposed master never does.
+    this.#pendingReplies.add(resolve);
+    const handling = this.#master.handle(call, from);
+    void handling.then(resolve).finally(() => this.#pendingReplies.delete(resolve));
+    return promise;
   }
 
   override status(): NodeStatus & { readonly [field: string]: Json } {
@@ -97,7 +92,7 @@ export class MasterReplica extends RaftNode {
     return this.log.lastIndex;
   }
 
-  /** With its no-op, a leader has applied all entries of earlier masters. */
+  /** Once a leader has applied its no-op entry, it has also applied all entries of earlier masters. */
   protected override entryApplied(index: number, outcome: Outcome): void {
     super.entryApplied(index, outcome);
     if (this.role === 'leader' && index === this.noopIndex) void this.#takeOver(this.term);
@@ -106,8 +101,8 @@ export class MasterReplica extends RaftNode {
   protected override leadershipLost(): void {
     super.leadershipLost();
     this.#master = undefined;
-    for (const resolve of this.#open) resolve({ leader: this.leader });
-    this.#open.clear();
+    for (const resolve of this.#pendingReplies) resolve({ leader: this.leader });
+    this.#pendingReplies.clear();
   }
 
   /** After the term, the master's timers do not fire and `durable` does not resolve. So all its work stops. */
@@ -130,11 +125,10 @@ export class MasterReplica extends RaftNode {
       },
       durable: () =>
         new Promise((resolve) => {
-          if (leads())
-            this.read({ f: 'confirm' }).then(
-              () => resolve(),
-              () => undefined,
-            );
+          if (!leads()) return;
+          // The read fails if this node has lost its leadership. The promise then stays pending.
+          const ignore = (): void => undefined;
+          this.read({ f: 'confirm' }).then(() => resolve(), ignore);
         }),
     });
     await master.start();

@@ -8,10 +8,9 @@
  *   all replicas, so it lies within that length. One replica with the new version is enough to stop the old primary.
  *
  * So the master need not wait for a lease to run out, and safety does not depend on clocks. Leases and versions are in
- * the log, so a new master goes on with them. A replica moves only from the version that the request names, so a late
+ * the log, so a new master inherits them. A replica moves only from the version that the request names, so a late
  * request of an earlier master at most repeats a step that the present one would take too.
  */
-import { getOrInsert } from '../../../harness/base/collections.ts';
 import { always, rarely, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../../harness/node/program.ts';
 import type { Answer, Chunk, ChunkId, Located } from '../messages.ts';
@@ -33,14 +32,14 @@ export interface MasterState {
 }
 
 /** Starts the work, or joins the work that is already running under this key. */
-function shared<Key>(running: Map<Key, Promise<void>>, key: Key, work: () => Promise<void>): Promise<void> {
-  return getOrInsert(running, key, () => work().finally(() => running.delete(key)));
+function runOnce<Key>(running: Map<Key, Promise<void>>, key: Key, work: () => Promise<void>): Promise<void> {
+  return running.getOrInsertComputed(key, () => work().finally(() => running.delete(key)));
 }
 
 export class Leases {
   readonly #master: MasterState;
   readonly #settings: Settings;
-  readonly #terms = new Map<ChunkId, { readonly chunk: Chunk; usedAt: number }>();
+  readonly #leases = new Map<ChunkId, { readonly chunk: Chunk; usedAt: number }>();
   readonly #granting = new Map<File, Promise<void>>();
   readonly #revoking = new Map<ChunkId, Promise<void>>();
 
@@ -48,39 +47,39 @@ export class Leases {
     this.#master = master;
     this.#settings = settingsOf(master.context);
     master.namespace.observe((id, _before, chunk) => {
-      if (chunk?.lease === undefined) this.#terms.delete(id);
-      else this.#terms.set(id, { chunk, usedAt: master.context.clock.monotonic() });
+      if (chunk?.lease === undefined) this.#leases.delete(id);
+      else this.#leases.set(id, { chunk, usedAt: master.context.clock.monotonic() });
     });
   }
 
   get size(): number {
-    return this.#terms.size;
+    return this.#leases.size;
   }
 
-  /** The last chunk of the file with its lease. Null if too few servers answer. */
-  async of(file: File): Promise<Located | null> {
-    await shared(this.#granting, file, () => this.#provide(file));
+  /** Returns the last chunk of the file, and grants a lease for it if necessary. Null if too few servers answer. */
+  async leaseLastChunk(file: File): Promise<Located | null> {
+    await runOnce(this.#granting, file, () => this.#ensureLease(file));
     const last = this.#master.namespace.locate(file, -1).at(0);
     return last?.chunk.lease === undefined ? null : last;
   }
 
   extend(id: ChunkId): void {
-    const term = this.#terms.get(id);
-    if (term !== undefined) term.usedAt = this.#master.context.clock.monotonic();
+    const lease = this.#leases.get(id);
+    if (lease !== undefined) lease.usedAt = this.#master.context.clock.monotonic();
   }
 
   expire(): void {
     const now = this.#master.context.clock.monotonic();
-    for (const { chunk, usedAt } of this.#terms.values())
+    for (const { chunk, usedAt } of this.#leases.values())
       if (now - usedAt > this.#settings.leaseMs || rarely('end a lease early')) void this.revoke(chunk);
   }
 
   /** Ends the lease of this version. The lease stays if no replica answers. */
   async revoke({ id, version }: Chunk): Promise<void> {
     const { context, namespace } = this.#master;
-    const chunk = this.#terms.get(id)?.chunk;
+    const chunk = this.#leases.get(id)?.chunk;
     if (chunk?.version !== version) return;
-    await shared(this.#revoking, id, async () => {
+    await runOnce(this.#revoking, id, async () => {
       const replicas = await this.#advance(chunk);
       if (replicas.size === 0 || !namespace.chunks.has(id)) return;
       const length = Math.min(...Array.from(replicas.values(), (replica) => replica.length));
@@ -92,7 +91,7 @@ export class Leases {
   }
 
   /** Continues the last chunk if all its replicas take part, and else begins a new one. */
-  async #provide(file: File): Promise<void> {
+  async #ensureLease(file: File): Promise<void> {
     const { namespace, roster, busy } = this.#master;
     const last = namespace.locate(file, -1).at(0)?.chunk;
     if (last?.lease !== undefined) return;
@@ -112,12 +111,8 @@ export class Leases {
     if (replicas.size < Math.max(needed, this.#settings.replicasMin) || namespace.files.get(path) !== file)
       return false;
     const [primary, { life }] = context.random.pick([...replicas]);
-    const leased = {
-      ...chunk,
-      version: chunk.version + 1,
-      servers: [...replicas.keys()],
-      lease: { primary, life },
-    };
+    const servers = [...replicas.keys()];
+    const leased = { ...chunk, version: chunk.version + 1, servers, lease: { primary, life } };
     always(leased.servers.length >= this.#settings.replicasMin, 'a lease has enough replicas');
     if (namespace.chunks.has(chunk.id)) namespace.log({ chunk: leased });
     else namespace.log({ change: { f: 'add', path, offset: namespace.lengthOf(file), chunks: [leased] } });
@@ -130,11 +125,8 @@ export class Leases {
     const { context, namespace, peers } = this.#master;
     await namespace.durable();
     always(namespace.isDurable(chunk), 'replicas move on only from a durable version');
-    const gathering = {
-      wanted: this.#settings.replicas,
-      needed: this.#settings.replicasMin,
-      timeoutMs: ADVANCE_MS,
-    };
+    const { replicas: wanted, replicasMin: needed } = this.#settings;
+    const gathering = { wanted, needed, timeoutMs: ADVANCE_MS };
     const replicas = await peers.gather(chunk.servers, 'advance', chunk, gathering);
     context.failPoint('before-version-logged');
     return replicas;

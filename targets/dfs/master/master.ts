@@ -26,7 +26,8 @@ import { Repair } from './repair.ts';
 import { Roster } from './roster.ts';
 import { HEARTBEAT_MS, settingsOf, type Settings } from '../settings.ts';
 
-const SHOW_NO_STATE: readonly MasterCall['f'][] = ['number', 'allocate', 'revoke'];
+/** The responses to these requests reveal nothing about the namespace, so they need not wait for the log. */
+const STATELESS_REQUESTS: readonly MasterCall['f'][] = ['number', 'allocate', 'revoke'];
 
 export class Master {
   readonly #context: NodeContext;
@@ -41,15 +42,15 @@ export class Master {
     number: () => this.#number(),
     allocate: (_, from) => ({ id: this.#garbage.reserve(), servers: this.#roster.placement(from) }),
     change: (request, from) => this.#change(from, request),
-    objection: (path) => this.#logged(this.#namespace.objectionToNew(path) ?? false),
-    list: (path) => this.#logged(this.#list(path)),
-    locate: (request) => this.#logged(this.#locate(request)),
+    objection: (path) => this.#whenDurable(this.#namespace.objectionToNew(path) ?? false),
+    list: (path) => this.#whenDurable(this.#list(path)),
+    locate: (request) => this.#whenDurable(this.#locate(request)),
     lease: async (path) => {
       const file = this.#namespace.files.get(path);
-      return this.#logged(file === undefined ? 'missing' : await this.#leases.of(file));
+      return this.#whenDurable(file === undefined ? 'missing' : await this.#leases.leaseLastChunk(file));
     },
     revoke: (chunk) => this.#leases.revoke(chunk).then(() => true),
-    heartbeat: (request, from) => this.#logged(this.#heartbeat(from, request)),
+    heartbeat: (request, from) => this.#whenDurable(this.#heartbeat(from, request)),
   };
 
   constructor(context: NodeContext, peers: Peers, namespace: Namespace) {
@@ -65,11 +66,9 @@ export class Master {
 
   async start(): Promise<void> {
     await this.#namespace.recover();
-    this.#context.log.info('master-started', {
-      files: this.#namespace.files.size,
-      leases: this.#leases.size,
-    });
-    sometimes(this.#leases.size > 0, 'a new master takes over leases');
+    const leases = this.#leases.size;
+    this.#context.log.info('master-started', { files: this.#namespace.files.size, leases });
+    sometimes(leases > 0, 'a new master takes over leases');
     this.#tick();
     void this.#repair.run();
   }
@@ -79,7 +78,7 @@ export class Master {
     const answering = handler(request, from);
     const { entries } = this.#namespace;
     const answer = await answering;
-    if (!SHOW_NO_STATE.includes(f))
+    if (!STATELESS_REQUESTS.includes(f))
       always(this.#namespace.isDurable(entries), 'an answer shows only durable state', { f });
     return { answer };
   }
@@ -87,7 +86,7 @@ export class Master {
   status(): NodeStatus {
     const { files, chunks } = this.#namespace;
     const { alive } = this.#roster;
-    // The role lets faults aim at the master.
+    // The role `leader` makes the master the target of faults against leaders.
     return { role: 'leader', files: files.size, chunks: chunks.size, leases: this.#leases.size, alive };
   }
 
@@ -98,22 +97,22 @@ export class Master {
     this.#context.timers.after(HEARTBEAT_MS, () => this.#tick());
   }
 
-  async #logged<const T>(answer: T): Promise<T> {
+  async #whenDurable<const T>(answer: T): Promise<T> {
     await this.#namespace.durable();
     return answer;
   }
 
-  /** A deposed master's numbers are below those of its successor. Only a lone master need not make sure. */
+  /** The wait keeps a deposed master from giving out a number below those of its successor. A lone master has none. */
   #number(): number | Promise<number> {
     const number = this.#namespace.nextId();
-    return this.#settings.masters.length === 1 ? number : this.#logged(number);
+    return this.#settings.masters.length === 1 ? number : this.#whenDurable(number);
   }
 
   async #change(node: NodeId, { ticket, change }: Request<'change'>): Promise<Outcome | null> {
     const earlier = this.#namespace.outcomeOf(node, ticket);
     sometimes(earlier === null, 'a change arrives after its sender has given up');
-    if (earlier !== undefined) return this.#logged(earlier);
-    const failure = this.#failureOf(change);
+    if (earlier !== undefined) return this.#whenDurable(earlier);
+    const failure = this.#findFailure(change);
     if (failure !== undefined && change.f === 'add') this.#garbage.release(change.chunks);
     if (failure === undefined && change.f === 'add') {
       const isSafe = change.chunks.every(({ servers }) => servers.length >= this.#settings.replicasMin);
@@ -126,7 +125,7 @@ export class Master {
     return answered.outcome;
   }
 
-  #failureOf(change: Change): Outcome | undefined {
+  #findFailure(change: Change): Outcome | undefined {
     const objection = this.#namespace.objectionTo(change);
     if (objection !== undefined) return objection;
     const isExpired = change.f === 'add' && change.chunks.some(({ id }) => !this.#garbage.isReserved(id));
@@ -144,7 +143,8 @@ export class Master {
   #locate({ path, range: { offset, length } }: Request<'locate'>): Answer<'locate'> {
     const file = this.#namespace.files.get(path);
     if (file === undefined) return 'missing';
-    const [from, to] = [countUpTo(file.starts, offset) - 1, countUpTo(file.starts, offset + length - 1)];
+    const from = countUpTo(file.starts, offset) - 1;
+    const to = countUpTo(file.starts, offset + length - 1);
     return { first: file.chunks.at(0) ?? null, chunks: this.#namespace.locate(file, from, to) };
   }
 

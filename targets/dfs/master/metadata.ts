@@ -1,24 +1,21 @@
 /**
- * The master's durable state: files, their chunks with versions and leases, and the outcomes of recent changes. Each
- * step is one entry in the operation log, so a crash leaves all of it or nothing.
- *
- * The log has the outcome of a change together with its effect. So a copy of the request gets the same answer and has
- * no effect, even at a later master.
+ * The master's durable state: files, their chunks with versions and leases, and the outcomes of recent changes. One log
+ * entry has both the effect and the outcome of a change. So a repeated request gets the same response and has no second
+ * effect, even at a later master.
  */
 import { equal, type Json } from '../../../harness/base/json.ts';
 import { always } from '../../../harness/node/assertions.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import type { Change, Chunk, ChunkId, Located, Moves, Outcome, Ticket } from '../messages.ts';
-import { foldersOf, isFile, isFolder, missing, taken } from '../paths.ts';
+import { foldersOf, ancestorIsFile, pathIsFolder, missing, taken } from '../paths.ts';
 
-/** An image is checked up to this many files. The check is costly, and small states show mistakes too. */
+/** An image is checked up to this many files. The check is costly, and small states reveal bugs too. */
 const AUDITED_FILES_MAX = 12;
 
 export type Entry = Readonly<{
   /** Counts the masters: each start or change of leader makes a new one. */
   epoch?: number;
   change?: Change;
-  /** The new state of an existing chunk. */
   chunk?: Chunk;
   answered?: Readonly<{ node: NodeId; ticket: Ticket; outcome: Outcome }>;
 }>;
@@ -37,17 +34,16 @@ interface Session {
   readonly outcomes: Map<number, Outcome>;
 }
 
-/** Called for each chunk that is added, changed or removed. */
 type Observer = (id: ChunkId, before: Chunk | undefined, after: Chunk | undefined) => void;
 
 type Paths = Pick<ReadonlySet<string>, 'has'>;
 
-/** A name stands for a file or for a folder, never for both. */
-function clashOf(path: string, files: Paths, folders: Paths): string | undefined {
+/** Why no file can be created at this path, if none can. A path is a file or a folder, never both. */
+function findConflict(path: string, files: Paths, folders: Paths): string | undefined {
   if (files.has(path)) return taken(path);
-  if (folders.has(path)) return isFolder(path);
+  if (folders.has(path)) return pathIsFolder(path);
   const above = foldersOf(path).find((folder) => files.has(folder));
-  return above === undefined ? undefined : isFile(above, path);
+  return above === undefined ? undefined : ancestorIsFile(above, path);
 }
 
 function refusal(refused: string | undefined): Outcome | undefined {
@@ -79,7 +75,6 @@ export class Metadata {
     this.#observers.push(observer);
   }
 
-  /** The file with this path, and the files under it. */
   under(path: string): File[] {
     return [this.#files.get(path), ...(this.#folders.get(path) ?? [])].filter((file) => file !== undefined);
   }
@@ -105,7 +100,6 @@ export class Metadata {
     return session < known.session || serial < known.oldest ? null : known.outcomes.get(serial);
   }
 
-  /** The refusal of the change, if it is impossible. */
   objectionTo(change: Change): Outcome | undefined {
     if (change.f === 'remove') return undefined;
     if (change.f === 'rename') return refusal(this.#objectionToMoves(change.moves));
@@ -118,20 +112,21 @@ export class Metadata {
     return { refused: `bad-request: "offset" must be ${length}, where the upload ends`, details: { length } };
   }
 
-  /** Why no file can get this path, if none can. */
   objectionToNew(path: string): string | undefined {
-    return clashOf(path, this.#files, this.#folders);
+    return findConflict(path, this.#files, this.#folders);
   }
 
   /** A new path must be free before the rename, and must not clash with another new path. */
   #objectionToMoves(moves: Moves): string | undefined {
-    const [left, entered, folders] = [new Set<string>(), new Set<string>(), new Set<string>()];
+    const sources = new Set<string>();
+    const destinations = new Set<string>();
+    const folders = new Set<string>();
     for (const [from, to] of moves) {
-      if (!this.#files.has(from) || left.has(from)) return missing(from);
-      const clash = this.objectionToNew(to) ?? clashOf(to, entered, folders);
-      if (clash !== undefined) return clash;
-      left.add(from);
-      entered.add(to);
+      if (!this.#files.has(from) || sources.has(from)) return missing(from);
+      const conflict = this.objectionToNew(to) ?? findConflict(to, destinations, folders);
+      if (conflict !== undefined) return conflict;
+      sources.add(from);
+      destinations.add(to);
       for (const folder of foldersOf(to)) folders.add(folder);
     }
     return undefined;
@@ -152,27 +147,23 @@ export class Metadata {
     const before = this.#chunks.get(id);
     always(before !== undefined, 'a removed chunk never returns', { id });
     if (before !== undefined) {
-      const steps = Number((lease === undefined) !== (before.lease === undefined));
+      const hadLease = before.lease !== undefined;
+      const leaseChanges = hadLease !== (lease !== undefined);
       const states = { before, after: chunk };
-      always(version === before.version + steps, 'each end of a lease is one version', states);
-      const mayGrow = before.lease !== undefined;
-      always(
-        mayGrow ? length >= before.length : length === before.length,
-        'a chunk only grows, under a lease',
-        states,
-      );
-      always(!mayGrow || lease === undefined, 'a lease keeps its primary and its replicas', states);
-      const isKnown = chunk.servers.every((server) => before.servers.includes(server));
-      always(steps === 0 || isKnown, 'only current replicas get the next version', states);
+      always(version === before.version + Number(leaseChanges), 'each end of a lease is one version', states);
+      const isValidLength = hadLease ? length >= before.length : length === before.length;
+      always(isValidLength, 'a chunk only grows, under a lease', states);
+      always(!hadLease || leaseChanges, 'a lease keeps its primary and its replicas', states);
+      const hasNoNewServer = chunk.servers.every((server) => before.servers.includes(server));
+      always(!leaseChanges || hasNoNewServer, 'only current replicas get the next version', states);
     }
     this.#setChunk(id, chunk);
   }
 
   #add({ path, offset, chunks }: Extract<Change, { f: 'add' }>): void {
     const known = this.#files.get(path);
-    always(offset === (known && this.lengthOf(known)), 'a file is created once, and grows at its end', {
-      path,
-    });
+    const end = known && this.lengthOf(known);
+    always(offset === end, 'a file is created once, and grows at its end', { path });
     const file = known ?? { path, chunks: [], starts: [] };
     this.#link(file);
     for (const chunk of chunks) {
@@ -202,9 +193,7 @@ export class Metadata {
     const isFree = (this.#files.get(file.path) ?? file) === file && !this.#folders.has(file.path);
     always(isFree, 'a path names one file or one folder', { path: file.path });
     this.#files.set(file.path, file);
-    for (const folder of foldersOf(file.path)) {
-      this.#folders.set(folder, (this.#folders.get(folder) ?? new Set<File>()).add(file));
-    }
+    for (const folder of foldersOf(file.path)) this.#folders.getOrInsert(folder, new Set()).add(file);
   }
 
   #unlink(file: File): void {
@@ -236,33 +225,25 @@ export class Metadata {
     while (known.oldest < oldest) known.outcomes.delete(known.oldest++);
   }
 
-  /** The entries that rebuild this state. */
   image(): Entry[] {
     const entries = [...this.#entries()];
     if (this.#files.size <= AUDITED_FILES_MAX) {
       const rebuilt = new Metadata();
       for (const entry of entries) rebuilt.apply(entry);
-      always(rebuilt.#isLike(this), 'an image rebuilds the whole state');
+      always(equal(rebuilt.#summary(), this.#summary()), 'an image rebuilds the whole state');
     }
     return entries;
   }
 
-  #isLike(other: Metadata): boolean {
-    const [own, others] = [this, other].map((each): Json[] => [
-      each.#epoch,
-      Array.from(each.#files.values(), ({ path, chunks, starts }) => [path, chunks, starts]),
-      [each.#chunks.size, each.#folders.size],
-      Array.from(each.#sessions, ([node, { session, oldest, outcomes }]) => [
-        node,
-        session,
-        oldest,
-        [...outcomes],
-      ]),
+  #summary(): Json {
+    const files = Array.from(this.#files.values(), ({ path, chunks, starts }) => [path, chunks, starts]);
+    const sessions = Array.from(this.#sessions, ([node, { outcomes, ...rest }]) => [
+      node,
+      rest,
+      [...outcomes],
     ]);
-    return (
-      equal(own, others) &&
-      [...this.#chunks].every(([id, chunk]) => equal(chunk, other.#chunks.get(id) ?? null))
-    );
+    const chunks = [...this.#chunks].sort(([a], [b]) => a - b);
+    return [this.#epoch, files, chunks, this.#folders.size, sessions];
   }
 
   *#entries(): Iterable<Entry> {

@@ -8,7 +8,7 @@ import { Metadata, type Entry } from './metadata.ts';
 
 const IDS_PER_EPOCH = 1e10;
 
-/** The log is a journal on the disk of a lone master, and else the log of Raft (group.ts). */
+/** A journal on the disk of a lone master, or the Raft log of a replicated one (group.ts). */
 export interface OperationLog {
   /** Passes the entries that rebuild the state of all earlier masters to `apply`. */
   recover(apply: (entry: unknown) => void): Promise<void>;
@@ -47,7 +47,8 @@ export class Namespace extends Metadata {
   }
 
   durable(): Promise<void> {
-    const [entries, durable] = [this.#entries, this.#log.durable()];
+    const entries = this.#entries;
+    const durable = this.#log.durable();
     void durable.then(() => (this.#durableEntries = Math.max(this.#durableEntries, entries)));
     return durable;
   }
@@ -58,7 +59,8 @@ export class Namespace extends Metadata {
 
   /** Whether this state of a chunk, or this many entries, are known to be durable. */
   isDurable(what: Chunk | number): boolean {
-    return (typeof what === 'number' ? what : (this.#entryOf.get(what) ?? 0)) <= this.#durableEntries;
+    const entries = typeof what === 'number' ? what : (this.#entryOf.get(what) ?? 0);
+    return entries <= this.#durableEntries;
   }
 
   /** A number above all earlier ones, also those of earlier masters. */

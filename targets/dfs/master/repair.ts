@@ -12,16 +12,16 @@ import type { Leases, MasterState } from './leases.ts';
 import type { Chunk, ChunkId } from '../messages.ts';
 import { HEARTBEAT_MS, settingsOf } from '../settings.ts';
 
-const BYTES_PER_MS = 8000;
+const COPY_BYTES_PER_MS = 8000;
 
 export class Repair {
   readonly #master: MasterState;
   readonly #leases: Leases;
   readonly #replicas: number;
   /** The chunks that may need a replica. A round looks only at these, so an idle master has no work. */
-  readonly #doubtful = new Set<ChunkId>();
-  /** The live servers at the start of the round. */
-  #alive = '';
+  readonly #candidates = new Set<ChunkId>();
+  /** The names of the live servers at the start of the round, joined for comparison. */
+  #aliveAtStart = '';
 
   constructor(master: MasterState, leases: Leases) {
     this.#master = master;
@@ -31,7 +31,7 @@ export class Repair {
   }
 
   consider(id: ChunkId): void {
-    this.#doubtful.add(id);
+    this.#candidates.add(id);
   }
 
   async run(): Promise<never> {
@@ -40,7 +40,7 @@ export class Repair {
       await pause(context.timers, HEARTBEAT_MS);
       for (const { id } of this.#plan()) {
         // A server has died or returned, so other chunks may be more urgent.
-        if (roster.alive.join() !== this.#alive) break;
+        if (roster.alive.join() !== this.#aliveAtStart) break;
         await this.#repair(id);
       }
     }
@@ -49,16 +49,17 @@ export class Repair {
   #plan(): Chunk[] {
     const { namespace, roster } = this.#master;
     const alive = roster.alive.join();
-    const ids = [...(alive === this.#alive ? this.#doubtful : namespace.chunks.keys())];
-    this.#alive = alive;
-    this.#doubtful.clear();
-    const needy = ids.flatMap((id) => this.#needy(id) ?? []);
-    for (const { id } of needy) this.consider(id);
-    return needy.sort((a, b) => roster.healthy(a).length - roster.healthy(b).length);
+    // When a server dies or returns, any chunk may need a repair.
+    const ids = [...(alive === this.#aliveAtStart ? this.#candidates : namespace.chunks.keys())];
+    this.#aliveAtStart = alive;
+    this.#candidates.clear();
+    const repairable = ids.flatMap((id) => this.#findRepairable(id) ?? []);
+    for (const { id } of repairable) this.consider(id);
+    return repairable.sort((a, b) => roster.healthy(a).length - roster.healthy(b).length);
   }
 
   /** The chunk, if it needs a replica and the live servers can make one. */
-  #needy(id: ChunkId): Chunk | undefined {
+  #findRepairable(id: ChunkId): Chunk | undefined {
     const { namespace, roster } = this.#master;
     const chunk = namespace.chunks.get(id);
     const { alive } = roster;
@@ -68,20 +69,20 @@ export class Repair {
 
   async #repair(id: ChunkId): Promise<void> {
     const { context, namespace, roster, busy } = this.#master;
-    const needy = this.#needy(id);
-    if (needy === undefined || busy.has(id)) return;
-    const healthy = roster.healthy(needy);
+    const repairable = this.#findRepairable(id);
+    if (repairable === undefined || busy.has(id)) return;
+    const healthy = roster.healthy(repairable);
     const target = roster.placement().find((server) => !healthy.includes(server));
     if (target === undefined || roster.isQuiet(target)) return;
     busy.add(id);
     // The copy of a growing chunk would miss records.
-    await this.#leases.revoke(needy);
-    // The end of a lease during the wait would not be durable, and the next master could find another length.
+    await this.#leases.revoke(repairable);
+    // Read before the wait: a lease that ends during the wait is not durable, and the next master could undo that.
     const chunk = namespace.chunks.get(id);
     await namespace.durable();
     if (chunk !== undefined && chunk.lease === undefined) await this.#copy(chunk, target);
     busy.delete(id);
-    await pause(context.timers, needy.length / BYTES_PER_MS);
+    await pause(context.timers, repairable.length / COPY_BYTES_PER_MS);
   }
 
   async #copy(chunk: Chunk, target: NodeId): Promise<void> {
@@ -91,15 +92,12 @@ export class Repair {
     if ((await peers.ask(target, 'copy', chunk)) !== true || !namespace.chunks.has(id)) return;
     context.failPoint('before-copy-logged');
     roster.repaired(target, id);
-    const servers = [...new Set([target, ...roster.healthy(chunk), ...chunk.servers])].slice(
-      0,
-      this.#replicas,
-    );
+    // The new replica comes first and unhealthy ones last, so that those are dropped if there are too many.
+    const ranked = new Set([target, ...roster.healthy(chunk), ...chunk.servers]);
+    const servers = [...ranked].slice(0, this.#replicas);
     always(servers.length >= Math.min(chunk.servers.length, this.#replicas), 'a repair loses no replica');
-    sometimes(
-      chunk.servers.some((server) => !servers.includes(server)),
-      'a repair replaces a replica',
-    );
+    const dropsReplica = chunk.servers.some((server) => !servers.includes(server));
+    sometimes(dropsReplica, 'a repair replaces a replica');
     namespace.log({ chunk: { ...chunk, servers } });
     context.log.info('chunk-copied', { id, to: target, servers });
   }

@@ -1,9 +1,6 @@
 /**
- * What the master knows about the chunk servers from their heartbeats. It guides placement and repair. Safety does not
- * depend on it.
- *
- * Silence is counted in the master's ticks, not on a clock. So a master that was paused or busy does not declare all
- * servers dead.
+ * What the master knows about the chunk servers from their heartbeats. It guides placement and repair, but safety does
+ * not depend on it. Silence is counted in ticks, so that a master that was paused does not declare all servers dead.
  */
 import { rarely } from '../../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../../harness/node/program.ts';
@@ -51,7 +48,6 @@ export class Roster {
     return this.#context.random.shuffle([...this.#servers.keys()]).sort((a, b) => rank(a) - rank(b));
   }
 
-  /** The live servers that have an intact replica. */
   healthy({ id, servers }: Chunk): NodeId[] {
     return servers.filter(
       (server) =>
