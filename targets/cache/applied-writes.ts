@@ -1,10 +1,9 @@
 /**
- * The store's memory of the writes that came through cache servers. The network can deliver a copy of a write after a
- * later write to its key, and the copy must not undo that one.
+ * Recognises repeated writes from cache servers. The network can deliver a copy of a write after a later write to the
+ * same key, and the copy must not undo the later write.
  *
- * The memory is kept for each server and not for each key, because keys change their servers, and a deleted key leaves
- * nothing behind. It stays small: a write for which its server has stopped waiting is never applied again, so it is
- * forgotten.
+ * Writes are tracked by server and not by key, because keys move between servers and a deleted key leaves no record. A
+ * write that is older than all writes for which its server still waits is rejected, so it can be forgotten.
  */
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -31,26 +30,20 @@ export class AppliedWrites {
     return session === known.session && write >= known.oldest && !known.writes.includes(write);
   }
 
-  /** Remembers a new write. */
-  add({ server, session, write, oldest: told }: Origin): void {
+  add({ server, session, write, oldest: reportedOldest }: Origin): void {
     const known = this.#sessions.get(server);
     const before = known?.session === session ? known : { oldest: 0, writes: [] };
-    const oldest = Math.max(before.oldest, told);
-    const writes = [...before.writes.filter((each) => each >= oldest), write];
+    const oldest = Math.max(before.oldest, reportedOldest);
+    const writes = [...before.writes.filter((number) => number >= oldest), write];
     this.#sessions.set(server, { session, oldest, writes });
-    const isSpent = (each: number): boolean => !this.isNew({ server, session, write: each, oldest });
-    always(
-      [...before.writes.slice(-CHECKED_WRITES), write, before.oldest - 1].every(isSpent),
-      'a write is never new again',
-    );
+    const isRejected = (number: number): boolean => !this.isNew({ server, session, write: number, oldest });
+    const earlierWrites = [...before.writes.slice(-CHECKED_WRITES), write, before.oldest - 1];
+    always(earlierWrites.every(isRejected), 'a write is never new again');
     always(session >= (known?.session ?? 0), 'the sessions of a server only grow');
-    sometimes(
-      before.writes.some((each) => each > write),
-      'writes of a server arrive out of order',
-    );
+    const isOvertaken = before.writes.some((number) => number > write);
+    sometimes(isOvertaken, 'writes of a server arrive out of order');
   }
 
-  /** The writes that rebuild this memory. */
   all(): Origin[] {
     return [...this.#sessions].flatMap(([server, { session, oldest, writes }]) =>
       writes.map((write) => ({ server, session, write, oldest })),

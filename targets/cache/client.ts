@@ -1,13 +1,11 @@
 /**
- * The client of the cache. A `read` looks aside: it asks the cache server of the key, and on a miss it reads the store
- * and fills in the value. If the cache server does not answer, the client reads the store, so a dead server only makes
- * reads slower.
+ * The client of the cache. A `read` asks the key's cache server. On a miss, or if that server does not respond, it
+ * reads the store.
  *
- * A `get` asks the cache server once, and reads the store only with a token. So the history shows exactly whom the
- * cache has sent to the store: the node of a completed read is the one that had the value.
+ * A `get` asks the cache server once, and reads the store only if it gets a token. So the history shows exactly which
+ * clients the cache has sent to the store. The node of a completed read is the node that had the value.
  *
- * Clients may write to the store or through the cache, even to the same key. Here, processes with odd numbers write
- * through the cache.
+ * Processes with even numbers write to the store, and the others write through the cache.
  */
 import {
   completionOf,
@@ -25,7 +23,6 @@ import { withLargeValues } from '../lib/large-values.ts';
 import { ttlOf } from '../workloads/cached.ts';
 import { Placement, STORE } from './placement.ts';
 
-/** Longest wait for an answer of a cache server. */
 const CACHE_MS = 500;
 /** Pause before a client asks again for a value that another client is fetching. */
 const WAIT_MS = 20;
@@ -35,13 +32,11 @@ const SLOW = { share: 0.2, ms: 500 };
 const QUERY_MS = 60;
 const FETCHING = 'another client is fetching the value';
 
-/** The reply of a cache server, and which server it was. */
 type Asked = readonly [reply: Reply, server: NodeId];
 
 class CacheClient implements Client {
   readonly #context: ClientContext;
   #known: { readonly members: string; readonly placement: Placement } | undefined;
-  /** The end of the current operation's time. */
   #deadline = 0;
 
   constructor(context: ClientContext) {
@@ -56,14 +51,14 @@ class CacheClient implements Client {
     const send = (node: NodeId, more: JsonObject = {}): Promise<Reply> =>
       callWhenUp(this.#context, node, f, { ...body, ...more }, this.#leftMs());
     if (this.#context.process % 2 === 0) return completionOf(await send(STORE), STORE);
-    return completionOf(...(await this.#askOwner(key, (server) => send(server, lifeOf(key)))));
+    return completionOf(...(await this.#askOwner(key, (server) => send(server, ttlField(key)))));
   }
 
   async #read(key: Json): Promise<Completion> {
     const { random } = this.#context;
     const slowMs = (): number => (random.chance(SLOW.share) ? random.between(0, SLOW.ms) : 0);
     while (this.#context.now() < this.#deadline) {
-      const [reply, server] = await this.#look(key);
+      const [reply, server] = await this.#askForValue(key);
       const { value, wait, token } = bodyOf(reply);
       if (value !== undefined) return { type: 'ok', value, node: server };
       if (wait !== true) return this.#fetch(key, server, token, slowMs);
@@ -73,7 +68,7 @@ class CacheClient implements Client {
   }
 
   async #get(key: Json): Promise<Completion> {
-    const [reply, server] = await this.#look(key);
+    const [reply, server] = await this.#askForValue(key);
     const { value, token } = bodyOf(reply);
     if (value !== undefined) return { type: 'ok', value, node: server };
     if (token !== undefined) return this.#fetch(key, server, token, () => QUERY_MS);
@@ -94,16 +89,16 @@ class CacheClient implements Client {
     if (token !== undefined) {
       const ms = pauseMs();
       if (ms > 0) await this.#context.sleep(ms);
-      await this.#askCache(server, 'fill', { key, token, row: reply.body, ...lifeOf(key) });
+      await this.#askCache(server, 'fill', { key, token, row: reply.body, ...ttlField(key) });
     }
     return { type: 'ok', value: bodyOf(reply).value ?? null, node: STORE };
   }
 
-  #look(key: Json): Promise<Asked> {
+  #askForValue(key: Json): Promise<Asked> {
     return this.#askOwner(key, (server) => this.#askCache(server, 'get', { key }));
   }
 
-  /** Asks the key's server. If that one knows other members and names another owner, asks there. */
+  /** Asks the key's server. If that server has another list of members and names another owner, asks that owner. */
   async #askOwner(key: Json, ask: (server: NodeId) => Promise<Reply>): Promise<Asked> {
     const { nodes } = this.#context;
     const members = nodes.join();
@@ -123,7 +118,7 @@ class CacheClient implements Client {
   }
 }
 
-function lifeOf(key: Json): JsonObject {
+function ttlField(key: Json): JsonObject {
   const ttlMs = ttlOf(key);
   return ttlMs === undefined ? {} : { ttlMs };
 }

@@ -2,13 +2,12 @@
  * The memory of a cache server: values, and leases for keys whose value is missing. It follows "Scaling Memcache at
  * Facebook" (Nishtala and others, NSDI 2013).
  *
- * On a miss, one client gets a token and reads the store. The others wait for it, so the store is not flooded. The
- * client then fills in the value with its token. If the key was invalidated in the meantime, the token is void, because
- * the client may have read the old value.
+ * On a miss, one client gets a token and reads the store, while the others wait. The client then fills in the value
+ * with its token. An invalidation in between cancels the token, because the client may have read the old value.
  *
- * For each value, the cache knows a moment at which it certainly was the latest. The value is used for a limited time
- * after that moment, and this limit is the cache's promise. Each answer of the store advances that moment. If the store
- * is silent, or if this node was paused, the time runs out by itself.
+ * For each value, the cache knows a time at which the value was certainly the latest, and serves the value for
+ * `maxStalenessMs` after that time. Each response of the store advances that time. So values expire by themselves if
+ * the store is silent or this node was paused.
  */
 import { textBytes, type Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
@@ -91,12 +90,10 @@ export class Entries {
     const now = this.now();
     const usable = copy !== undefined && this.#isUsable(copy, now) ? copy : undefined;
     if (usable !== undefined) this.#checkAge(usable, now);
-    sometimes(
-      copy?.isReplaced === false && usable === undefined && now < copy.expires,
-      'a value is distrusted because the store is silent',
-    );
+    const isDistrusted = copy?.isReplaced === false && usable === undefined && now < copy.expires;
+    sometimes(isDistrusted, 'a value is distrusted because the store is silent');
     if (usable !== undefined && !usable.isReplaced) {
-      this.#use(name, { copy, lease });
+      this.#put(name, { copy, lease });
       return { value: usable.value };
     }
     if (lease === undefined || now >= lease.since + this.#limits.leaseMs) return { token: this.lease(name) };
@@ -106,17 +103,15 @@ export class Entries {
 
   #checkAge({ latestAt, expires, isReplaced }: Copy, now: number): void {
     const isRecent = (time: number): boolean => now <= time + this.#limits.maxStalenessMs;
-    always(
-      isRecent(latestAt) || (!isReplaced && isRecent(this.#heardAt)),
-      'a value is served only while it is recent',
-    );
+    const isFresh = isRecent(latestAt) || (!isReplaced && isRecent(this.#heardAt));
+    always(isFresh, 'a value is served only while it is recent');
     always(now < expires, 'a value is served only within its time to live');
   }
 
   /** Grants a lease. A token that another client has for this key becomes void. */
   lease(name: string): string {
     const token = `${this.#session}/${++this.#tokens}`;
-    this.#use(name, { ...this.#slots.get(name), lease: { token, since: this.now() } });
+    this.#put(name, { ...this.#slots.get(name), lease: { token, since: this.now() } });
     return token;
   }
 
@@ -125,10 +120,8 @@ export class Entries {
     const lease = this.validLease(name, token);
     sometimes(lease === undefined, 'a value comes with a void token');
     if (lease === undefined) return false;
-    always(
-      this.#slots.get(name)?.lease?.token === token,
-      'a value is taken only with the latest token of its key',
-    );
+    const latestToken = this.#slots.get(name)?.lease?.token;
+    always(latestToken === token, 'a value is taken only with the latest token of its key');
     // The client read the store after it got the token, so the value is at least as recent as the lease. The time
     // to live counts from then too, so a fill that arrives late does not prolong it.
     const copy = {
@@ -138,15 +131,11 @@ export class Entries {
       bytes: textBytes([name, row.value]),
       isReplaced: false,
     };
-    this.#use(name, { copy });
+    this.#put(name, { copy });
     return true;
   }
 
-  /**
-   * Applies invalidations from the store. Together with the earlier ones, they cover all changes.
-   *
-   * @param asked when the cache asked for them
-   */
+  /** Applies the store's response to a request for changes, which this server sent at the time `asked`. */
   invalidate(changed: Changed, asked: number): void {
     if (changed === 'all') this.forget(() => true);
     for (const [name, version] of changed === 'all' ? [] : Object.entries(changed)) {
@@ -165,16 +154,13 @@ export class Entries {
     for (const [name, version] of changed === 'all' ? [] : Object.entries(changed)) {
       const { copy, lease } = this.#slots.get(name) ?? {};
       always(lease === undefined, 'an invalidation voids the token');
-      always(
-        copy === undefined || copy.isReplaced || copy.version >= version,
-        'an invalidation marks an older value',
-      );
+      const isOutdated = copy !== undefined && !copy.isReplaced && copy.version < version;
+      always(!isOutdated, 'an invalidation marks an older value');
     }
   }
 
-  /** Forgets the values and leases of some keys. */
-  forget(isMeant: (name: string) => boolean): void {
-    for (const name of this.#slots.keys()) if (isMeant(name)) this.#remove(name);
+  forget(matches: (name: string) => boolean): void {
+    for (const name of this.#slots.keys()) if (matches(name)) this.#remove(name);
   }
 
   /** The answer to a miss while another client has the token. */
@@ -182,13 +168,11 @@ export class Entries {
     return replaced === undefined ? { wait: true } : { value: replaced.value, stale: true };
   }
 
-  /** The lease of this token. Undefined if the token is void. */
   protected validLease(name: string, token: string): Lease | undefined {
     const { lease } = this.#slots.get(name) ?? {};
     return lease?.token === token ? lease : undefined;
   }
 
-  /** The last time at which the value was known to be the latest. */
   protected latestAt({ latestAt, isReplaced }: Copy): number {
     return isReplaced ? latestAt : Math.max(latestAt, this.#heardAt);
   }
@@ -197,7 +181,8 @@ export class Entries {
     return now < copy.expires && now <= this.latestAt(copy) + this.#limits.maxStalenessMs;
   }
 
-  #use(name: string, slot: Slot): void {
+  /** Stores the slot as the most recently used one, and evicts keys until the cache is within its limits. */
+  #put(name: string, slot: Slot): void {
     this.#remove(name);
     this.#slots.set(name, slot);
     this.#bytes += slot.copy?.bytes ?? 0;
@@ -207,16 +192,14 @@ export class Entries {
       sometimes(this.#bytes > this.#limits.bytesMax, 'a key is evicted because of its bytes');
       this.#remove(leastRecentlyUsed);
     }
-    this.#checkRoom(name, slot);
+    this.#checkLimits(name, slot);
   }
 
-  #checkRoom(used: string, { copy }: Slot): void {
+  #checkLimits(used: string, { copy }: Slot): void {
     const { keysMax, bytesMax } = this.#limits;
     always(this.size <= keysMax && this.#bytes <= bytesMax, 'a server stays within its limits');
-    always(
-      this.#slots.has(used) || (copy?.bytes ?? 0) > bytesMax,
-      'the key that was used last is evicted last',
-    );
+    const isTooLarge = (copy?.bytes ?? 0) > bytesMax;
+    always(this.#slots.has(used) || isTooLarge, 'the key that was used last is evicted last');
     if (this.size > CHECKED_KEYS_MAX) return;
     const bytes = [...this.#slots.values()].reduce((sum, slot) => sum + (slot.copy?.bytes ?? 0), 0);
     always(bytes === this.#bytes, 'the count of bytes is the sum of the values');

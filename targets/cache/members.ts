@@ -3,7 +3,7 @@ import type { JsonObject } from '../../harness/base/json.ts';
 import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
 import type { Members } from './messages.ts';
 
-/** For the store. All other nodes are cache servers, except the spares. */
+/** Call this on the store: all its peers are cache servers, except the spares. */
 export function firstMembers({ peers, spares }: NodeContext): Members {
   return { epoch: 0, servers: peers.filter((node) => !spares.includes(node)) };
 }

@@ -16,17 +16,15 @@ export type WriteId = {
   readonly oldest: number;
 };
 
-/** The cache servers, and the version with which this list was made. */
+/** The cache servers, and the store's version at which this list was written. */
 export type Members = { readonly epoch: number; readonly servers: readonly NodeId[] };
 
 export type ServerRequest =
-  /** Begins a session when the server has started. */
   | { readonly f: 'join' }
-  /** Asks for the changes after this version. */
   | { readonly f: 'changes'; readonly since: number }
   | { readonly f: 'write'; readonly update: Update; readonly id: WriteId };
 
-/** The number of a session is a version of its own, so it is higher than all earlier ones. */
+/** The store uses up a version for each session's number, so a new session has a higher number than earlier ones. */
 export type Joined = { readonly session: number; readonly members: Members };
 
 /** Keys with the version of their last change. `all` if the store cannot tell which keys have changed. */

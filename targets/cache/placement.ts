@@ -1,7 +1,4 @@
-/**
- * The roles of the nodes. The first one is the store, and the other members are cache servers. A hash ring assigns keys
- * to cache servers, so adding a server moves only the keys that it takes over. Nodes and clients both use this file.
- */
+/** The first node is the store. A hash ring assigns keys to the other members, which are the cache servers. */
 import type { NodeId } from '../../harness/node/program.ts';
 import { HashRing } from '../lib/rings/ring.ts';
 

@@ -29,14 +29,11 @@ export class RecentChanges {
       if (this.#versions.size <= this.#keysMax) return;
       this.#versions.delete(oldest);
       this.#forgotten = Math.max(this.#forgotten, itsVersion);
-      always(
-        this.after(itsVersion - 1, () => true) === 'all',
-        'a server that missed a forgotten change distrusts all',
-      );
+      const changed = this.after(itsVersion - 1, () => true);
+      always(changed === 'all', 'a server that missed a forgotten change distrusts all');
     }
   }
 
-  /** The wanted keys that changed after this version. */
   after(since: number, isWanted: (name: string) => boolean): Changed {
     if (since < this.#forgotten) return 'all';
     const changed: Record<string, number> = {};

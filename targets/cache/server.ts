@@ -1,11 +1,4 @@
-/**
- * A cache server. It has nothing on disk: after a restart it is empty, and begins a new session at the store.
- *
- * Clients use it in two ways. A client that looks aside asks for a value here, reads the store on a miss, and writes to
- * the store. A client that writes through sends its write here, and the server passes it on to the store.
- *
- * A spare, or a server that has left, runs like the others but owns no keys.
- */
+/** A cache server. It has nothing on disk, so after a restart it is empty, and begins a new session at the store. */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext } from '../../harness/node/program.ts';
@@ -16,14 +9,12 @@ import { optionalNumberOf } from '../lib/requests.ts';
 import type { Entries, Found } from './entries.ts';
 import type { Changes, Joined, Row, ServerRequest, Update } from './messages.ts';
 import { Placement, STORE } from './placement.ts';
-import { nameOf, rowOf, tokenOf } from './requests.ts';
+import { parseKey, parseRow, parseToken } from './requests.ts';
 
-/** Time between two polls for changes. */
-const NEWS_GAP_MS = 50;
-/** Time for a write at the store. After it, the outcome is unknown. */
+const POLL_MS = 50;
 const WRITE_MS = 2000;
-/** The same two times on rare paths. */
-const RARE = { newsGapMs: 400, writeMs: 2 };
+/** A search sometimes uses these values instead. */
+const RARE = { pollMs: 400, writeMs: 2 };
 
 export interface ServerParts extends Joined {
   readonly context: NodeContext;
@@ -38,7 +29,7 @@ export class CacheServer {
   readonly #entries: Entries;
   readonly #backlog = new Backlog(PIECE_BYTES_MAX);
   /** The writes that wait for the store. The oldest comes first. */
-  readonly #open = new Set<number>();
+  readonly #pendingWrites = new Set<number>();
   #placement: Placement;
   #writes = 0;
   #heard: number;
@@ -58,20 +49,19 @@ export class CacheServer {
     return this.#heard;
   }
 
-  /** Answers `get`: the value, or what to do without one. */
   get(body: JsonObject): Found {
-    return this.#entries.find(this.#own(nameOf(body)));
+    return this.#entries.find(this.#requireOwned(parseKey(body)));
   }
 
-  /** Answers `fill`: takes the value that a client has read from the store. */
   fill(body: JsonObject): JsonObject {
     const ttlMs = optionalNumberOf(body, 'ttlMs');
-    return { taken: this.#entries.fill(this.#own(nameOf(body)), tokenOf(body), rowOf(body), ttlMs) };
+    return {
+      taken: this.#entries.fill(this.#requireOwned(parseKey(body)), parseToken(body), parseRow(body), ttlMs),
+    };
   }
 
-  /** Answers `write` and `delete`: passes the update on to the store, and keeps a copy of the result. */
   write(update: Update, ttlMs?: number): Promise<null> {
-    const name = this.#own(update.name);
+    const name = this.#requireOwned(update.name);
     return this.#backlog.admit(update, async () => {
       // The lease keeps this copy from replacing a later value that arrives during the write.
       const token = this.#entries.lease(name);
@@ -89,35 +79,30 @@ export class CacheServer {
       const { upTo, changed, members } = (await this.#ask({ f: 'changes', since })) as Changes;
       always(upTo >= since, 'the versions of the store only grow');
       if (members !== undefined) {
-        const held = this.#entries.size;
+        const sizeBefore = this.#entries.size;
         this.#placement = new Placement(members.servers);
-        // A key may come back, and the server hears nothing of it in between.
-        this.#entries.forget((name) => this.#placement.serverOf(name) !== this.context.id);
-        sometimes(this.#entries.size < held, 'a server loses keys to another one');
-        always(
-          this.#entries.names.every((name) => this.#placement.serverOf(name) === this.context.id),
-          'a server holds only its own keys',
-        );
+        const isOwned = (name: string): boolean => this.#placement.serverOf(name) === this.context.id;
+        // A key may return to this server later, and the server gets no invalidations for it in between.
+        this.#entries.forget((name) => !isOwned(name));
+        sometimes(this.#entries.size < sizeBefore, 'a server loses keys to another one');
+        always(this.#entries.names.every(isOwned), 'a server holds only its own keys');
       }
       this.#entries.invalidate(changed, asked);
       this.#heard = upTo;
-      await pause(this.context.timers, rarely('ask for changes late') ? RARE.newsGapMs : NEWS_GAP_MS);
+      await pause(this.context.timers, rarely('ask for changes late') ? RARE.pollMs : POLL_MS);
     }
   }
 
   /** Resolves with the row when the update is durable. Rejects if the outcome is unknown. */
   protected async writeToStore(update: Update, timeoutMs = WRITE_MS): Promise<Row> {
-    const [write, heard] = [++this.#writes, this.#heard];
-    const [oldest] = this.#open.add(write);
-    always(
-      [...this.#open].every((open) => open >= oldest),
-      'a server gives up no write that it waits for',
-    );
-    const row = await this.#ask(
-      { f: 'write', update, id: { session: this.#session, write, oldest } },
-      timeoutMs,
-    );
-    this.#open.delete(write);
+    const write = ++this.#writes;
+    const heard = this.#heard;
+    const [oldest] = this.#pendingWrites.add(write);
+    const isOldest = this.#pendingWrites.values().every((pending) => pending >= oldest);
+    always(isOldest, 'a server gives up no write that it waits for');
+    const id = { session: this.#session, write, oldest };
+    const row = await this.#ask({ f: 'write', update, id }, timeoutMs);
+    this.#pendingWrites.delete(write);
     if (row === undefined) throw new Error('the store did not answer in time');
     const { version } = row as Row;
     always(version === 0 || version > heard, 'a write through the cache gets a new version');
@@ -129,7 +114,7 @@ export class CacheServer {
   }
 
   /** Refuses keys of other servers, because only a key's own server gets its invalidations. */
-  #own(name: string): string {
+  #requireOwned(name: string): string {
     const server = this.#placement.serverOf(name);
     if (server === this.context.id) return name;
     throw new Refusal(`misdirected: key ${name} belongs to ${server}`, { server });

@@ -1,12 +1,11 @@
 /**
  * The store behind the caches: a database with a durable log. Every write has a version, which is its place in the log.
  *
- * The store also tells each cache server which of its keys have changed. The server asks for the changes after a
- * version until it has an answer, and the store finds the changes again in its log when it restarts. So no
- * invalidation is lost.
+ * Each cache server asks the store which of its keys have changed after some version. The store rebuilds the recent
+ * changes from its log when it restarts, so no invalidation is lost.
  *
- * The list of cache servers is in the same log, and a server gets a new list together with the changes. So it has heard
- * of every change to the keys that it owns by its own list, even while other servers use another list.
+ * The list of cache servers is in the same log, and a server gets a new list together with the changes. So a server
+ * has heard of every change to the keys that its own list assigns to it, even while other servers use another list.
  *
  * A write takes effect at once, but no answer leaves the store before everything that it shows is on disk.
  */
@@ -70,13 +69,13 @@ export class Store {
   }
 
   status(): NodeStatus {
-    const [version, reads, keys] = [this.#version, this.#reads, this.#rows.size];
-    return { role: 'primary', version, reads, keys, members: this.#members };
+    const counts = { version: this.#version, reads: this.#reads, keys: this.#rows.size };
+    return { role: 'primary', ...counts, members: this.#members };
   }
 
   read(name: string): Promise<Row> {
     this.#reads += 1;
-    return this.#show(name);
+    return this.#durableRow(name);
   }
 
   async write(update: Update): Promise<null> {
@@ -84,7 +83,7 @@ export class Store {
     return null;
   }
 
-  /** Answers `members`. No values move: a server begins without the keys that it takes over. */
+  /** No values move: a server begins without the keys that it takes over. */
   changeMembers(body: JsonObject): Promise<Members> {
     const servers = changedServers(this.context, this.#members.servers, body);
     const version = this.#version + 1;
@@ -106,7 +105,7 @@ export class Store {
     const isNew = this.#applied.isNew(origin);
     sometimes(!isNew, 'the store ignores a late or repeated write');
     if (isNew) await this.change(request.update, origin);
-    return this.#show(request.update.name);
+    return this.#durableRow(request.update.name);
   }
 
   #checkChanges(since: number, server: NodeId, changed: Changed): void {
@@ -119,7 +118,6 @@ export class Store {
     }
   }
 
-  /** Makes a change and announces it. Resolves when it is durable. */
   protected async change(update: Update, origin?: Origin): Promise<void> {
     this.recent.add(update.name, this.enter(update, origin));
     this.context.failPoint('write-recorded');
@@ -139,7 +137,6 @@ export class Store {
     return this.recent.after(since, (name) => this.#placement.serverOf(name) === server);
   }
 
-  /** Uses up a version, and returns it. */
   protected advance(): number {
     this.#record({ version: this.#version + 1 });
     return this.#version;
@@ -149,12 +146,11 @@ export class Store {
     return this.#log.durable();
   }
 
-  #show(name: string): Promise<Row> {
+  #durableRow(name: string): Promise<Row> {
     const { value, version } = this.#rows.get(name) ?? NO_ROW;
     return this.#whenDurable({ value, version });
   }
 
-  /** Resolves with the answer when everything that it shows is on disk. */
   async #whenDurable<Answer>(answer: Answer): Promise<Answer> {
     await this.durable();
     return answer;
@@ -187,9 +183,9 @@ export class Store {
       ...this.#applied.all().map((origin) => ({ version, origin })),
       { version, members: this.#members, recent: this.recent.save() },
     ];
-    const twin = new Store(this.context);
-    for (const record of image) twin.#replay(record);
-    always(equal(twin.#summary(), this.#summary()), 'a shortened log rebuilds the store');
+    const rebuilt = new Store(this.context);
+    for (const record of image) rebuilt.#replay(record);
+    always(equal(rebuilt.#summary(), this.#summary()), 'a shortened log rebuilds the store');
     return image;
   }
 

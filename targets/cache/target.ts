@@ -10,7 +10,7 @@ import { client } from './client.ts';
 import { membership } from './membership.ts';
 import { STORE } from './placement.ts';
 
-/** A read that another node than the store completes came from a cache. */
+/** A read was a cache hit if its node is not the store. */
 const cachedValueReplaced: Need = {
   unmet: 'the run never wrote a key after a cache hit',
   remedy: 'run longer',
@@ -30,7 +30,7 @@ const keyChangedOwner: Need = {
   isMet({ history }) {
     const served = history.filter(({ type, node }) => type === 'ok' && node !== STORE);
     const byKey = Map.groupBy(served, ({ key = null }) => canonical(key));
-    return [...byKey.values()].some((own) => own.some(({ node }) => node !== own[0].node));
+    return [...byKey.values()].some((calls) => calls.some(({ node }) => node !== calls[0].node));
   },
 };
 

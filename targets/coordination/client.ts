@@ -1,7 +1,4 @@
-/**
- * The client of the coordination service. A process has one session for all its operations. Access to the
- * resource that its locks guard is the same as for every other lock (lib/guarded-resource/lock-client.ts).
- */
+/** The client of the coordination service. Each process has one session for all its operations. */
 import type { ClientFactory, Completion } from '../../harness/client/client.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { lockClient } from '../lib/guarded-resource/lock-client.ts';
@@ -13,11 +10,10 @@ import { completionOfRead, decisionOf, Znodes } from './znodes.ts';
 
 type Operation = (key: Json, value: Json, deadline: number) => Promise<Completion>;
 
-/** Broken variants replace `Line`, the client's side of the recipes. */
-export function coordinationClient(Lines: typeof Line): ClientFactory {
+export function coordinationClient(LineClass: typeof Line): ClientFactory {
   return (context) => {
     const session = new Session(context);
-    const line = new Lines(context, session);
+    const line = new LineClass(context, session);
     const znodes = new Znodes(context, session);
     const registrations = new Registrations(context, session);
     const locks = lockClient(() => line)(context);

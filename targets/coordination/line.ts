@@ -1,20 +1,14 @@
 /**
- * Waiting in line, which all recipes here use ("ZooKeeper Recipes and Solutions", zookeeper.apache.org). A
- * client creates an ephemeral sequential node and lists all nodes of the line. It has the lock when no
- * earlier node blocks it. Until then it watches only the last node that does, so that a deleted node wakes
- * one client and not a herd. A client that dies loses its session and with it its place.
+ * The client's side of the lock recipes ("ZooKeeper Recipes and Solutions", zookeeper.apache.org). A client creates an
+ * ephemeral sequential node and lists all nodes in line. It has the lock when no earlier node blocks it. Until then it
+ * watches only the last node that blocks it, so that a deletion wakes one client and not all. The fencing token is the
+ * zxid of the node's creation, which is greater for later places in line.
  *
- * The fencing token is the zxid of the change that created the node: it is greater for later places in line.
+ * The response to the creation can be lost, so a client finds its node by the name that it chose. It also checks which
+ * session owns the node, because a node of its previous session can vanish at any moment (Apache Curator, CURATOR-498).
  *
- * The answer to the creation can be lost, and with it the node's number. So a client finds its node by the
- * name that it chose. That is not enough: a node with this name may belong to the client's previous session
- * and vanish at any moment (Apache Curator, CURATOR-498: "Protected Mode creation can mistake closing
- * session's node causing problems for many recipes such as LeaderLatch"). So the client also checks which
- * session owns the node.
- *
- * A client holds at most one lock, and a request for another gives up its session. Otherwise the session
- * would stay alive for the first lock while the client waits for the second, and two such clients could wait
- * for each other for ever.
+ * A client holds at most one lock, and a request for another gives up its session. Otherwise two clients could each
+ * hold one lock and wait forever for the other.
  */
 import type { ClientContext } from '../../harness/client/client.ts';
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
@@ -32,8 +26,8 @@ import {
 import type { ChildStat } from './requests.ts';
 import type { Session } from './session.ts';
 
-/** The longest wait in line, and the part of an operation's time that is reserved for leaving the line. */
 const WAIT_MS = 2500;
+/** The part of an operation's time that is reserved for leaving the line. */
 const LEAVE_MS = 500;
 /** A watch is set again after this time. That also keeps the session alive. */
 export const WATCH_MS = 250;
@@ -51,8 +45,8 @@ export function directoryOf(key: Json): string {
   return `/${encodeURIComponent(canonical(key))}`;
 }
 
-function recipeFor(asked: Json): Recipe {
-  const kind = isJsonObject(asked) ? asked['mode'] : lock.kind;
+function recipeFor(request: Json): Recipe {
+  const kind = isJsonObject(request) ? request['mode'] : lock.kind;
   return RECIPES.find((recipe) => recipe.kind === kind) ?? lock;
 }
 
@@ -62,7 +56,6 @@ function placeOf(child: ChildStat): Place {
   return { ...child, kind, number: Number(number) };
 }
 
-/** One client's side of the recipes: it waits in line, and holds at most one lock at a time. */
 export class Line implements LockService {
   protected readonly session: Session;
   readonly #context: ClientContext;
@@ -73,11 +66,10 @@ export class Line implements LockService {
     this.session = session;
   }
 
-  async acquire(key: Json, owner: string, deadline: number, asked: Json): Promise<Asked<Grant>> {
-    const recipe = recipeFor(asked);
+  async acquire(key: Json, owner: string, deadline: number, request: Json): Promise<Asked<Grant>> {
+    const recipe = recipeFor(request);
     const directory = directoryOf(key);
-    // The client asks for a lock without having released its last one. It gives up the session, as if it had died, and
-    // the old lock ends with that session.
+    // The client has not released its last lock. Giving up the session ends that lock too.
     if (this.#held?.session === this.session.id) this.session.abandon();
     const until = Math.min(this.#context.now() + WAIT_MS, deadline - LEAVE_MS);
     const [mine, error] = await this.#waitInLine(directory, `${owner}-${recipe.kind}-`, recipe, until);
@@ -98,23 +90,22 @@ export class Line implements LockService {
     recipe: Recipe,
     until: number,
   ): Promise<[mine: Place | undefined, error?: string]> {
-    /** True if a node with this name may exist. */
-    let entered = false;
+    let mayBeInLine = false;
     let mine: Place | undefined;
     while (this.#context.now() < until) {
       if (this.session.isOver) this.session.abandon();
       const session = await this.session.open(until);
       if (session.kind !== 'done') return [mine, session.error];
-      if (!entered) {
+      if (!mayBeInLine) {
         mine = undefined;
         await this.#enter(directory, name, until);
-        entered = true;
+        mayBeInLine = true;
       }
-      const asked = await this.session.ask('children', { path: directory }, this.#limit(until));
+      const asked = await this.session.ask('children', { path: directory }, this.#requestDeadline(until));
       if (asked.kind !== 'done') continue;
       const line = this.#inOrder(asked.value);
       mine = line.find((place) => place.name.startsWith(name) && this.isOwn(place));
-      entered = mine !== undefined;
+      mayBeInLine = mine !== undefined;
       if (mine === undefined) continue;
       const blocker = recipe.blocker(line.slice(0, line.indexOf(mine)));
       if (blocker === undefined) return [mine];
@@ -137,36 +128,28 @@ export class Line implements LockService {
     return (children as ChildStat[]).map(placeOf).sort((a, b) => this.compare(a, b));
   }
 
-  /** Negative if `a` comes before `b` in line. */
   protected compare(a: Place, b: Place): number {
     return a.number - b.number;
   }
 
-  /** The deadline for a request: `until`, or the end of the session if that is earlier. */
-  #limit(until: number): number {
+  /** A request must not outlast the session. */
+  #requestDeadline(until: number): number {
     return Math.min(until, this.session.validUntil);
   }
 
   async #enter(directory: string, name: string, until: number): Promise<void> {
-    const body = {
-      path: `${directory}/${name}`,
-      data: this.#context.session,
-      ephemeral: true,
-      sequential: true,
-    };
-    await this.session.command('create', body, this.#limit(until));
+    const path = `${directory}/${name}`;
+    const body = { path, data: this.#context.session, ephemeral: true, sequential: true };
+    await this.session.command('create', body, this.#requestDeadline(until));
   }
 
   /** Waits until this node is deleted, or for `WATCH_MS` at most. A node in line never changes in any other way. */
   async #watch(path: string, since: number, until: number): Promise<void> {
     const body = { path, since, waitMs: Math.min(WATCH_MS, Math.max(0, until - this.#context.now())) };
-    await this.session.ask('watch', body, this.#limit(until));
+    await this.session.ask('watch', body, this.#requestDeadline(until));
   }
 
-  /**
-   * Leaves the line. If the deletion is not confirmed, the client gives up its session, so that its node cannot stay in
-   * line and block others.
-   */
+  /** If the deletion is not confirmed, the client gives up its session, so that its node cannot block others. */
   async #leave(directory: string, mine: Place | undefined, deadline: number): Promise<void> {
     if (mine !== undefined && this.isOwn(mine)) {
       const left = await this.#remove(`${directory}/${mine.name}`, deadline);

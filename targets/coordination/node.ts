@@ -1,7 +1,4 @@
-/**
- * The node program of the coordination service: an ensemble of servers, and the resource that its locks
- * guard.
- */
+/** The node program: the servers of the coordination service, and the resource that its locks guard. */
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { guardedProgram } from '../lib/guarded-resource/program.ts';
 import { raftProgram } from '../raft/node.ts';

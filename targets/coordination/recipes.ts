@@ -1,13 +1,8 @@
-/**
- * The recipes of "ZooKeeper Recipes and Solutions". All of them wait in line (line.ts), and differ in which earlier
- * node blocks a client.
- */
+/** The recipes of "ZooKeeper Recipes and Solutions". They differ only in which earlier node blocks a client. */
 import type { Json } from '../../harness/base/json.ts';
 import type { ChildStat } from './requests.ts';
 
-/** A place in line: the node that a client created. */
 export interface Place extends ChildStat {
-  /** The `kind` of the recipe that created it. */
   readonly kind: string;
   /** The number that the parent node assigned. */
   readonly number: number;

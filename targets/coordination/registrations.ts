@@ -1,6 +1,4 @@
-/**
- * Client operations on a session, and service discovery: a client registers a name that lasts as long as its session.
- */
+/** Client operations for service discovery: a client registers a name that lasts as long as its session. */
 import type { ClientContext, Completion } from '../../harness/client/client.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { directoryOf } from './line.ts';
@@ -44,9 +42,9 @@ export class Registrations {
     const session = this.#session.id;
     const asked = await this.#session.ask('close-session', {}, deadline);
     // The session is over, which is what the client asked for, even if another cause ended it.
-    const over = asked.kind === 'done' || (session !== null && asked.error === EXPIRED);
-    if (over || asked.kind === 'unknown') this.#session.abandon();
-    return over ? { type: 'ok', value: { session } } : completionOf(asked);
+    const isOver = asked.kind === 'done' || (session !== null && asked.error === EXPIRED);
+    if (isOver || asked.kind === 'unknown') this.#session.abandon();
+    return isOver ? { type: 'ok', value: { session } } : completionOf(asked);
   }
 
   /** Sends no heartbeat for a while, and then one. */

@@ -1,9 +1,4 @@
-/**
- * The commands and queries of the coordination service's tree, and how they are parsed from clients'
- * requests.
- *
- * A path is written as in ZooKeeper: `/locks/a`.
- */
+/** The commands and queries of the tree, and how they are parsed from the requests of clients. */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { Refusal } from '../../harness/node/program.ts';
 import { numberOf, optionalNumberOf, textOf } from '../lib/requests.ts';
@@ -13,9 +8,7 @@ export type Update = { readonly session: number; readonly sequence: number; read
   | {
       readonly f: 'create';
       readonly data: Json;
-      /** True if the node is deleted when the session ends. */
       readonly ephemeral: boolean;
-      /** True if the parent appends a number to the node's name. */
       readonly sequential: boolean;
     }
   /** Fails if the node has another version; null matches every version. With `create`, a missing node is created. */
@@ -24,10 +17,8 @@ export type Update = { readonly session: number; readonly sequence: number; read
 );
 
 export type TreeCommand =
-  /** Opens a session. The session's number is the index of this entry. */
   | { readonly f: 'open-session'; readonly ttlMs: number }
   | { readonly f: 'close-session'; readonly session: number }
-  /** The leader expires a session that was silent for too long. */
   | { readonly f: 'expire-session'; readonly session: number }
   | Update;
 
@@ -39,7 +30,6 @@ export type SessionQuery = { readonly session: number | null } & (
   | WatchQuery
 );
 
-/** Asks whether a node has changed since the client read it. */
 export type WatchQuery = {
   readonly f: 'change';
   readonly path: string;
@@ -56,14 +46,11 @@ export type Stat = {
   /** The zxids of the node's creation and of its last change. */
   readonly czxid: number;
   readonly mzxid: number;
-  /** The session that owns an ephemeral node, otherwise null. */
   readonly owner: number | null;
 };
 
-/** A node in the list of its parent's children. */
 export type ChildStat = Pick<Stat, 'data' | 'czxid' | 'owner'> & { readonly name: string };
 
-/** A change that a watch reports. */
 export type Change = {
   readonly type: 'created' | 'changed' | 'deleted';
   readonly zxid: number;
@@ -71,7 +58,7 @@ export type Change = {
   readonly version: number | null;
 };
 
-/** The path of the root node, which always exists. */
+/** A request writes the root as `/`. The tree uses '', so that a path is its parent's path, a slash and a name. */
 export const ROOT = '';
 
 const PATH = /^(\/[^/]+)+$/;
@@ -79,30 +66,26 @@ const PATH = /^(\/[^/]+)+$/;
 /** Upper limit for the timeout of a session and the wait of a watch. */
 const LONGEST_MS = 60_000;
 
-/**
- * Parses the path in a request. The root is `/` in a request and the empty string in the tree, so that every other path
- * is its parent's path, a slash and a name.
- */
-export function pathOf(body: JsonObject): string {
+export function parsePath(body: JsonObject): string {
   const path = textOf(body, 'path');
   if (path === '/') return ROOT;
   if (PATH.test(path)) return path;
   throw new Refusal('bad-request: "path" must be an absolute path, such as "/locks/a"');
 }
 
-export function sessionOf(body: JsonObject): number | null {
+export function parseSession(body: JsonObject): number | null {
   return optionalNumberOf(body, 'session') ?? null;
 }
 
-export function durationOf(body: JsonObject, field: string): number {
+export function parseDuration(body: JsonObject, field: string): number {
   return Math.min(numberOf(body, field), LONGEST_MS);
 }
 
-export function updateOf(f: Update['f'], body: JsonObject): Update {
+export function parseUpdate(f: Update['f'], body: JsonObject): Update {
   const common = {
     session: numberOf(body, 'session'),
     sequence: numberOf(body, 'sequence'),
-    path: pathOf(body),
+    path: parsePath(body),
   };
   const { data = null, ephemeral, sequential, create } = body;
   const version = optionalNumberOf(body, 'version') ?? null;
@@ -116,7 +99,7 @@ export function updateOf(f: Update['f'], body: JsonObject): Update {
   }
 }
 
-export function watchOf(body: JsonObject): SessionQuery & WatchQuery {
+export function parseWatch(body: JsonObject): SessionQuery & WatchQuery {
   const since = optionalNumberOf(body, 'since') ?? null;
-  return { f: 'change', session: sessionOf(body), path: pathOf(body), since };
+  return { f: 'change', session: parseSession(body), path: parsePath(body), since };
 }

@@ -1,14 +1,11 @@
 /**
- * A node of the coordination service: a Raft node (targets/raft) that replicates the tree (tree.ts). The
- * leader has two more tasks: it tracks the heartbeats of sessions (session-clock.ts) and keeps watches
- * (watches.ts).
+ * A Raft node that replicates the tree (tree.ts). The leader also tracks the heartbeats of sessions, and keeps watches.
  *
- * Every request that names a session is a heartbeat. Every answer is a promise: the session was alive when
- * the request arrived, and lasts at least one timeout from then on. Only the leader can promise that, and a
- * deposed leader may not know that it is deposed. So a node answers only after a proof that it still led when
- * the request arrived: either the command is committed, or a majority answers a round of messages that began
- * later (Raft, section 6.4). Any successor then takes office later, and gives each session its full timeout
- * from that moment.
+ * Every request that names a session is a heartbeat. Its response guarantees that the session was alive when the
+ * request arrived, and lasts at least one timeout from then. A deposed leader cannot guarantee that, and may not know
+ * that it is deposed. So a node responds only when the command is committed, or when a majority has answered a round of
+ * messages that began after the request arrived (Raft, section 6.4). Any successor is then elected later, and gives
+ * each session its full timeout from that moment.
  */
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import { Refusal, type RequestHandler } from '../../harness/node/program.ts';
@@ -16,11 +13,11 @@ import { numberOf } from '../lib/requests.ts';
 import { RaftNode } from '../raft/raft.ts';
 import type { Outcome, StateMachine } from '../lib/replicated-log/state-machine.ts';
 import {
-  durationOf,
-  pathOf,
-  sessionOf,
-  updateOf,
-  watchOf,
+  parseDuration,
+  parsePath,
+  parseSession,
+  parseUpdate,
+  parseWatch,
   type SessionQuery,
   type Update,
   type WatchQuery,
@@ -33,12 +30,11 @@ export type Watched = SessionQuery & WatchQuery;
 
 const EXPIRED = 'session-expired';
 
-/** A server of the ensemble. Broken variants extend it. */
 export class CoordinationServer extends RaftNode {
   private readonly sessions = this.createSessionClock();
   private readonly watches = new Watches(this.context.timers, (query) => this.machine.read(query));
-  /** For assertions: when this leader was elected, and when each session's last confirmed request arrived. */
-  private promises = { electedAt: 0, arrivals: new Map<number, number>() };
+  /** Only assertions use this: when this leader was elected, and when each session's last confirmed request arrived. */
+  private confirmed = { electedAt: 0, arrivals: new Map<number, number>() };
 
   protected override createMachine(): StateMachine {
     return new Tree(this.options.maxStoreBytes);
@@ -52,17 +48,17 @@ export class CoordinationServer extends RaftNode {
     const update =
       (f: Update['f']): RequestHandler =>
       (body) =>
-        this.update(updateOf(f, body));
+        this.update(parseUpdate(f, body));
     return {
-      'open-session': (body) => this.openSession(durationOf(body, 'ttlMs')),
+      'open-session': (body) => this.openSession(parseDuration(body, 'ttlMs')),
       'close-session': (body) => this.endSession('close-session', numberOf(body, 'session')),
       touch: (body) => this.touch(numberOf(body, 'session')),
       create: update('create'),
       set: update('set'),
       delete: update('delete'),
-      get: (body) => this.ask({ f: 'get', session: sessionOf(body), path: pathOf(body) }),
-      children: (body) => this.ask({ f: 'children', session: sessionOf(body), path: pathOf(body) }),
-      watch: (body) => this.watch(watchOf(body), durationOf(body, 'waitMs')),
+      get: (body) => this.ask({ f: 'get', session: parseSession(body), path: parsePath(body) }),
+      children: (body) => this.ask({ f: 'children', session: parseSession(body), path: parsePath(body) }),
+      watch: (body) => this.watch(parseWatch(body), parseDuration(body, 'waitMs')),
     };
   }
 
@@ -74,11 +70,10 @@ export class CoordinationServer extends RaftNode {
   }
 
   private async endSession(f: 'close-session' | 'expire-session', session: number): Promise<Outcome> {
-    const outcome = await (f === 'expire-session'
-      ? this.proposeOwn({ f, session })
-      : this.propose({ f, session }));
+    const command = { f, session };
+    const outcome = await (f === 'expire-session' ? this.proposeOwn(command) : this.propose(command));
     this.sessions.ended(session);
-    this.promises.arrivals.delete(session);
+    this.confirmed.arrivals.delete(session);
     return outcome;
   }
 
@@ -90,7 +85,6 @@ export class CoordinationServer extends RaftNode {
     return this.inSession(query.session, () => this.read(query));
   }
 
-  /** A heartbeat without another request. */
   private touch(session: number): Promise<Outcome> {
     return this.inSession(session, () => this.confirm(session));
   }
@@ -109,18 +103,12 @@ export class CoordinationServer extends RaftNode {
     return this.watches.set(awaited, waitMs);
   }
 
-  /**
-   * Returns the query that a watch waits on. A watch must report the first change after the client's read, even if that
-   * change came before the watch was set.
-   */
+  /** The query that a watch waits on. It keeps the client's `since`, so that no change after the read is missed. */
   protected awaited(query: Watched): Watched {
     return query;
   }
 
-  /**
-   * Records the heartbeat. If the end of the session is in the log but not committed, the session is neither
-   * certainly alive nor certainly over, so the request is refused.
-   */
+  /** Records the heartbeat. While the session's end is in the log but uncommitted, the request must be refused. */
   private async inSession(session: number | null, ask: () => Promise<Outcome>): Promise<Outcome> {
     if (session === null) return ask();
     this.requireLeadership();
@@ -130,13 +118,13 @@ export class CoordinationServer extends RaftNode {
     this.sessions.heard(session, arrived);
     const outcome = await ask();
     if (!outcome.ok && outcome.error === EXPIRED) this.sessions.ended(session);
-    else this.promises.arrivals.set(session, arrived);
+    else this.confirmed.arrivals.set(session, arrived);
     return outcome;
   }
 
   protected override leadershipGained(): void {
     this.sessions.reset();
-    this.promises = { electedAt: this.now(), arrivals: new Map() };
+    this.confirmed = { electedAt: this.now(), arrivals: new Map() };
     super.leadershipGained();
   }
 
@@ -149,12 +137,12 @@ export class CoordinationServer extends RaftNode {
 
   protected override leaderTicked(): void {
     super.leaderTicked();
-    const living = this.livingSessions();
-    const { electedAt, arrivals } = this.promises;
-    for (const session of this.sessions.overdue(living, this.now())) {
+    const live = this.liveSessions();
+    const { electedAt, arrivals } = this.confirmed;
+    for (const session of this.sessions.overdue(live, this.now())) {
       const silentMs = this.now() - (arrivals.get(session) ?? electedAt);
       always(
-        living.some(([id, ttlMs]) => id === session && silentMs >= ttlMs),
+        live.some(([id, ttlMs]) => id === session && silentMs >= ttlMs),
         'a session expires a full timeout after the election, and after its last confirmed request',
         { session, silentMs },
       );
@@ -163,7 +151,7 @@ export class CoordinationServer extends RaftNode {
     }
   }
 
-  private livingSessions(): readonly (readonly [id: number, ttlMs: number])[] {
+  private liveSessions(): readonly (readonly [id: number, ttlMs: number])[] {
     const outcome = this.machine.read({ f: 'sessions' });
     return outcome.ok ? (outcome.value as [number, number][]) : [];
   }
@@ -173,8 +161,8 @@ export class CoordinationServer extends RaftNode {
       await this.endSession('expire-session', session);
       this.context.log.info('session-expired', { session });
     } catch {
-      // A leader that is busy or hands over refuses the entry, and may go on leading. It must then try again. After a
-      // loss of leadership, either the entry is committed later, or the next leader restarts the timeout.
+      // A busy leader refuses the entry, and must try again later. After a loss of leadership, either the entry is
+      // still committed, or the next leader restarts the timeout.
       this.sessions.ended(session);
     }
   }

@@ -1,17 +1,14 @@
 /**
- * Detects sessions that are over. A client must send a heartbeat within its session's timeout. Only the
- * leader receives heartbeats, so the leader measures the time, on its monotonic clock. It expires a session
- * by a command in the log, so that all replicas agree.
+ * Detects sessions that have timed out. Only the leader receives heartbeats, so it measures the time on its monotonic
+ * clock. It expires a session by a command in the log, so that all replicas agree.
  *
- * A new leader does not know the heartbeats that its predecessor received. So it gives each session its full
- * timeout from the moment when it takes office: when its first own entry is applied, and it knows all
- * sessions. New leaders in ZooKeeper do the same.
+ * A new leader does not know which heartbeats its predecessor received. So, as in ZooKeeper, it gives each session its
+ * full timeout from the moment when it "takes office": when it has applied its first own entry, and knows all sessions.
  */
 
 export class SessionClock {
   /** Undefined until the leader takes office. */
   #tookOffice: number | undefined;
-  /** Time of the last heartbeat of each session. */
   #heard = new Map<number, number>();
   /** Sessions whose end is in the log, but may not be applied yet. */
   #ending = new Set<number>();
@@ -35,9 +32,7 @@ export class SessionClock {
     return this.#ending.has(session);
   }
 
-  /**
-   * Returns the sessions that were silent for longer than their timeout, and marks them so that each is returned once.
-   */
+  /** Returns the sessions that were silent for longer than their timeout. Each session is returned only once. */
   overdue(sessions: readonly (readonly [id: number, ttlMs: number])[], now: number): number[] {
     const began = this.assumedLastHeartbeat();
     const silent = sessions.filter(
@@ -53,10 +48,7 @@ export class SessionClock {
     this.#ending.delete(session);
   }
 
-  /**
-   * The assumed time of the last heartbeat of a session that this leader has not heard from. The client may have sent
-   * heartbeats to the previous leader until this one took office.
-   */
+  /** For a session that this leader has not heard from. Infinity keeps all sessions alive until it takes office. */
   protected assumedLastHeartbeat(): number {
     return this.#tookOffice ?? Infinity;
   }

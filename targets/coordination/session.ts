@@ -1,14 +1,10 @@
 /**
- * A client's session with the coordination service. All its requests go through here.
+ * A client's session with the coordination service. Commands are numbered, and a command without a response is repeated
+ * under the same number, so it takes effect once.
  *
- * Commands are numbered. A command without an answer is repeated under the same number, also when the caller
- * asks for the same again, so it takes effect once. Every answer confirms that the session was alive when the
- * request arrived. So the client relies on the session for one timeout, counted from when it *sent* the last
- * answered request. The server counts from a later moment, so the client always gives up first.
- *
- * A session can end for its client in two ways. The service may say that it expired; then its ephemeral nodes
- * are gone. Or the client gets no answer until that timeout has passed, and gives the session up, like LOST
- * in Curator. Then the session and its nodes may still exist for a while.
+ * The client relies on the session for one timeout, counted from when it sent the last request that got a response. The
+ * server counts from a later moment, so the client always gives up first (like LOST in Curator). The session and its
+ * ephemeral nodes may then still exist for a while. They are certainly gone only if the service reports the expiry.
  */
 import type { ClientContext } from '../../harness/client/client.ts';
 import { canonical, type Json, type JsonObject } from '../../harness/base/json.ts';
@@ -34,7 +30,7 @@ export class Session {
   #sequence = 0;
   #pending: Pending | null = null;
   /** When the last answered request was sent, on the client's clock. */
-  #confirmed = -Infinity;
+  #confirmedAt = -Infinity;
 
   constructor(context: ClientContext, ttlMs = TTL_MS) {
     this.#context = context;
@@ -42,31 +38,26 @@ export class Session {
     this.#leader = new LeaderSearch(context, lockServersOf(context.nodes));
   }
 
-  /** Null if there is no session. */
   get id(): number | null {
     return this.#id;
   }
 
   /** The time until which the client can rely on the session, on its own clock. */
   get validUntil(): number {
-    return leaseEnd(this.#confirmed, this.#ttlMs);
+    return leaseEnd(this.#confirmedAt, this.#ttlMs);
   }
 
-  /** True if there is no session that the client can rely on. */
   get isOver(): boolean {
     return this.#id === null || this.#context.now() >= this.validUntil;
   }
 
-  /**
-   * Opens a session, unless the client already has one; even a timed-out one is kept. A retry can create an extra
-   * session that no client uses.
-   */
+  /** Opens a session, unless the client has one, even a timed-out one. A retry can create an extra, unused session. */
   async open(deadline: number): Promise<Asked<number>> {
     if (this.#id !== null) return { kind: 'done', value: this.#id };
     const attempts = await this.#leader.request('open-session', { ttlMs: this.#ttlMs }, deadline);
     if (attempts.kind === 'none') return { kind: 'refused', error: `no session: ${attempts.error}` };
     this.#id = Number(attempts.body.value);
-    this.#confirmed = attempts.sentAt;
+    this.#confirmedAt = attempts.sentAt;
     this.#sequence = 0;
     this.#pending = null;
     return { kind: 'done', value: this.#id };
@@ -85,27 +76,22 @@ export class Session {
     return asked;
   }
 
-  /**
-   * Sends a request in the session. Error kinds: `refused` if the request had no effect, `unknown` if it may
-   * have had one.
-   */
+  /** Sends a request in the session. An error is `refused` if it had no effect, and otherwise `unknown`. */
   async ask(f: string, body: JsonObject, deadline: number): Promise<Asked<Json>> {
     const session = this.#id;
     if (session === null) return NO_SESSION;
     const attempts = await this.#leader.request(f, { ...body, session }, deadline);
-    const unsure = attempts.uncertain ? 'unknown' : 'refused';
-    if (attempts.kind === 'none') return { kind: unsure, error: attempts.error };
+    const errorKind = attempts.uncertain ? 'unknown' : 'refused';
+    if (attempts.kind === 'none') return { kind: errorKind, error: attempts.error };
     const { ok, value = null, error } = attempts.body;
     if (error === EXPIRED) {
       this.#id = null;
-      return { kind: unsure, error: EXPIRED };
+      return { kind: errorKind, error: EXPIRED };
     }
-    this.#confirmed = Math.max(this.#confirmed, attempts.sentAt);
+    this.#confirmedAt = Math.max(this.#confirmedAt, attempts.sentAt);
     if (ok === true) return { kind: 'done', value };
-    return {
-      kind: 'refused',
-      error: typeof error === 'string' ? error : 'the answer says neither ok nor error',
-    };
+    const reason = typeof error === 'string' ? error : 'the answer says neither ok nor error';
+    return { kind: 'refused', error: reason };
   }
 
   /** Sends a query without a session, which does not count as a heartbeat. */

@@ -1,7 +1,4 @@
-/**
- * The coordination service as a target: three servers, the resource that its locks guard, and broken variants
- * of servers and clients.
- */
+/** The coordination service as a target: three servers, the resource that its locks guard, and broken variants. */
 import { agreement } from '../../checkers/replication/agreement.ts';
 import { electionSafety } from '../../checkers/replication/election-safety.ts';
 import { progress } from '../../checkers/replication/progress.ts';
@@ -20,8 +17,7 @@ import { lock, optimistic } from '../workloads/lock.ts';
 import { readWriteLock } from '../workloads/read-write-lock.ts';
 import { sessions } from '../workloads/sessions.ts';
 import { watches } from '../workloads/watches.ts';
-import { znodes } from '../workloads/znodes.ts';
-import { nestedZnodes } from '../workloads/znodes.ts';
+import { nestedZnodes, znodes } from '../workloads/znodes.ts';
 import { client as nameOrder } from './broken/name-order.ts';
 import { client as previousSession } from './broken/previous-session.ts';
 import { client } from './client.ts';
@@ -36,7 +32,7 @@ const leaderChanged: Need = {
       ({ value }) => isJsonObject(value) && value['token'] !== null,
     );
     const elections = Map.groupBy(seen, ({ key = null }) => canonical(key));
-    return [...elections.values()].some((own) => own.some(({ value }) => !equal(value, own[0].value)));
+    return [...elections.values()].some((calls) => calls.some(({ value }) => !equal(value, calls[0].value)));
   },
 };
 

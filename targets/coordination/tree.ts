@@ -1,21 +1,14 @@
 /**
- * The tree of the coordination service, as a state machine: nodes by path, and sessions. It follows
- * ZooKeeper's data model (Hunt, Konar, Junqueira and Reed, "ZooKeeper: Wait-free Coordination for
- * Internet-scale Systems", ATC 2010, sections 2.1 and 2.2):
+ * The state machine of the coordination service: znodes by path, and sessions. It follows ZooKeeper's data model (Hunt
+ * and others, "ZooKeeper: Wait-free Coordination for Internet-scale Systems", ATC 2010, sections 2.1 and 2.2). The zxid
+ * of a change is the index of its log entry.
  *
- * - Every change has a number, its zxid. Here it is the index of the log entry that made the change.
- * - An ephemeral node belongs to a session, and is deleted in the same step in which the session ends.
- * - A sequential node has a number after its name. Its parent counts, and never reuses a number.
- * - The version of a node counts how often its data was set. A change can require a version.
+ * One guarantee is stronger than ZooKeeper's: clients number the commands of a session, and a duplicate gets the
+ * outcome of the first copy. So a client can find out whether its last command took effect.
  *
- * One guarantee is stronger than ZooKeeper's. Clients number the commands of a session, and a duplicate gets
- * the answer of the first copy. In ZooKeeper, a client whose connection breaks cannot know whether its last
- * command took effect.
- *
- * The tree has no clock, because replicas would disagree about the time. So a session expires by a command as
- * well (session-clock.ts).
+ * The tree has no clock, because replicas would disagree about the time. A command expires a session instead.
  */
-import { textBytes, type Json } from '../../harness/base/json.ts';
+import { equal, textBytes, type Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import { answeredBefore, fingerprintOf, type LastCommand } from '../lib/replicated-log/sessions.ts';
 import {
@@ -44,7 +37,6 @@ interface Znode {
   data: Json;
   version: number;
   readonly czxid: number;
-  /** The session that owns an ephemeral node, otherwise null. */
   readonly owner: number | null;
   /** Number of sequential nodes created under it. */
   counter: number;
@@ -76,6 +68,10 @@ function newNode(zxid: number, data: Json, owner: number | null): Znode {
   return { data, version: 0, czxid: zxid, owner, counter: 0, changes: [zxid], children: new Set() };
 }
 
+function newSession(ttlMs: number, last: LastCommand): Session {
+  return { ttlMs, last, nodes: new Set() };
+}
+
 export class Tree implements StateMachine {
   readonly #nodes = new Map([[ROOT, newNode(0, null, null)]]);
   readonly #sessions = new Map<number, Session>();
@@ -95,15 +91,11 @@ export class Tree implements StateMachine {
     const command = given as TreeCommand;
     switch (command.f) {
       case 'open-session':
-        this.#sessions.set(index, {
-          ttlMs: command.ttlMs,
-          last: { sequence: 0, outcome: NOTHING },
-          nodes: new Set(),
-        });
+        this.#sessions.set(index, newSession(command.ttlMs, { sequence: 0, outcome: NOTHING }));
         return done(index);
       case 'close-session':
       case 'expire-session':
-        return this.#end(command.session);
+        return this.#endSession(command.session);
       default:
         return this.#updateOnce(command);
     }
@@ -112,12 +104,11 @@ export class Tree implements StateMachine {
   #updateOnce(command: Update): Outcome {
     const session = this.#sessions.get(command.session);
     const fingerprint = fingerprintOf(command);
-    const before = answeredBefore(session?.last, command.sequence, fingerprint);
-    sometimes(
-      before !== undefined && before === session?.last.outcome,
-      'the tree recognises a repeated command',
-    );
-    if (session === undefined || before !== undefined) return before ?? failed('session-expired');
+    const earlier = answeredBefore(session?.last, command.sequence, fingerprint);
+    const isRepeated = earlier !== undefined && earlier === session?.last.outcome;
+    sometimes(isRepeated, 'the tree recognises a repeated command');
+    if (earlier !== undefined) return earlier;
+    if (session === undefined) return failed('session-expired');
     always(command.sequence > session.last.sequence, 'the tree applies a command only under a new number');
     const outcome = this.#update(command, session);
     session.last = { sequence: command.sequence, outcome, fingerprint };
@@ -145,36 +136,31 @@ export class Tree implements StateMachine {
 
   #create(command: Update & { readonly f: 'create' }, session: Session): Outcome {
     const { path, data, ephemeral, sequential } = command;
-    const parent = this.#parentFor(path);
+    const parent = this.#ensureParent(path);
     if (parent === undefined) return failed('ephemeral-parent');
-    const full = sequential ? `${path}${String(parent.counter++).padStart(DIGITS, '0')}` : path;
-    if (this.#nodes.has(full)) return failed('node-exists');
-    this.#add(full, data, ephemeral ? command.session : null);
-    if (ephemeral) session.nodes.add(full);
-    return done({ path: full, zxid: this.#zxid });
+    const fullPath = sequential ? `${path}${String(parent.counter++).padStart(DIGITS, '0')}` : path;
+    if (this.#nodes.has(fullPath)) return failed('node-exists');
+    this.#add(fullPath, data, ephemeral ? command.session : null);
+    if (ephemeral) session.nodes.add(fullPath);
+    return done({ path: fullPath, zxid: this.#zxid });
   }
 
-  /**
-   * Returns the parent for a new node, and creates missing ancestors. Undefined if the parent is ephemeral, because
-   * ephemeral nodes cannot have children.
-   */
-  #parentFor(path: string): Znode | undefined {
+  /** Returns the parent for a new node, and creates missing ancestors. Undefined if an ancestor is ephemeral. */
+  #ensureParent(path: string): Znode | undefined {
     const parent = parentOf(path);
     const found = this.#nodes.get(parent);
     if (found !== undefined) return found.owner === null ? found : undefined;
-    return this.#parentFor(parent) === undefined ? undefined : this.#add(parent, null, null);
+    return this.#ensureParent(parent) === undefined ? undefined : this.#add(parent, null, null);
   }
 
   #add(path: string, data: Json, owner: number | null): Znode {
     always(!this.#nodes.has(path), 'a new node replaces no other');
-    always(
-      this.#nodes.get(parentOf(path))?.owner === null,
-      'a new node has a parent, which is not ephemeral',
-    );
+    const parent = this.#nodes.get(parentOf(path));
+    always(parent?.owner === null, 'a new node has a parent, which is not ephemeral');
     const node = newNode(this.#zxid, data, owner);
     this.#nodes.set(path, node);
     this.#bytes += sizeOf(path, node);
-    this.#nodes.get(parentOf(path))?.children.add(nameOf(path));
+    parent?.children.add(nameOf(path));
     return node;
   }
 
@@ -182,7 +168,7 @@ export class Tree implements StateMachine {
     const node = this.#nodes.get(path);
     if (node === undefined) {
       if (!create) return failed('no-node');
-      if (this.#parentFor(path) === undefined) return failed('ephemeral-parent');
+      if (this.#ensureParent(path) === undefined) return failed('ephemeral-parent');
       this.#add(path, data, null);
       return done({ version: 0, zxid: this.#zxid });
     }
@@ -213,16 +199,13 @@ export class Tree implements StateMachine {
     this.#nodes.get(parentOf(path))?.children.delete(nameOf(path));
   }
 
-  /** Ends a session and deletes its ephemeral nodes. */
-  #end(id: number): Outcome {
+  #endSession(id: number): Outcome {
     const session = this.#sessions.get(id);
     if (session === undefined) return failed('session-expired');
     const owned = [...session.nodes];
     sometimes(owned.length > 1, 'a session ends with several ephemeral nodes');
-    always(
-      owned.every((path) => this.#nodes.get(path)?.owner === id),
-      'a session takes only its own nodes with it',
-    );
+    const ownsAll = owned.every((path) => this.#nodes.get(path)?.owner === id);
+    always(ownsAll, 'a session takes only its own nodes with it');
     this.sessionEnded(owned);
     this.#sessions.delete(id);
     always(!owned.some((path) => this.#nodes.has(path)), 'ephemeral nodes end with their session');
@@ -256,7 +239,6 @@ export class Tree implements StateMachine {
     return { data, version, czxid, mzxid: changes.at(-1) ?? czxid, owner };
   }
 
-  /** Sorted by name. */
   #children(path: string): ChildStat[] {
     const names = [...(this.#nodes.get(path)?.children ?? [])].sort();
     return names.flatMap((name) => {
@@ -266,9 +248,8 @@ export class Tree implements StateMachine {
   }
 
   /**
-   * The first change of this node after `since`, or null if there is none yet. With `since` null, the node
-   * did not exist. The tree does not remember when a node was deleted, so a deletion reports the latest zxid,
-   * which is an upper bound.
+   * The first change of this node after `since`, or null if there is none yet. The tree does not remember when a node
+   * was deleted, so a deletion reports the latest zxid, which is an upper bound.
    */
   #changeSince(path: string, since: number | null): Change | null {
     const node = this.#nodes.get(path);
@@ -283,47 +264,32 @@ export class Tree implements StateMachine {
     return { type, zxid, version: version - (changes.length - 1 - at) };
   }
 
-  /** Children, sessions and the size repeat what the nodes say. This visits all nodes, so only snapshots call it. */
-  #checkWhole(): void {
+  /** Checks children, sessions and size against the nodes. It visits all nodes, so only snapshots call it. */
+  #checkConsistency(): void {
     const counted = { bytes: 0, children: 0, ephemeral: 0 };
     for (const [path, node] of this.#nodes) {
       counted.bytes += sizeOf(path, node);
       counted.children += node.children.size;
-      always(
-        path === ROOT || this.#nodes.get(parentOf(path))?.children.has(nameOf(path)) === true,
-        'a parent lists its child',
-      );
-      always(
-        node.changes.length === Math.min(node.version + 1, CHANGES_KEPT),
-        'each version of a node has its zxid',
-      );
+      const isListed = path === ROOT || this.#nodes.get(parentOf(path))?.children.has(nameOf(path)) === true;
+      always(isListed, 'a parent lists its child');
+      const changesKept = Math.min(node.version + 1, CHANGES_KEPT);
+      always(node.changes.length === changesKept, 'each version of a node has its zxid');
       if (node.owner === null) continue;
       counted.ephemeral += 1;
-      always(
-        this.#sessions.get(node.owner)?.nodes.has(path) === true,
-        'a live session lists its ephemeral node',
-      );
+      const isOwned = this.#sessions.get(node.owner)?.nodes.has(path) === true;
+      always(isOwned, 'a live session lists its ephemeral node');
     }
     const owned = [...this.#sessions.values()].reduce((sum, { nodes }) => sum + nodes.size, 0);
-    always(
-      counted.bytes === this.#bytes &&
-        counted.children === this.#nodes.size - 1 &&
-        counted.ephemeral === owned,
-      'the tree counts and lists no node that is gone',
-      counted,
-    );
+    const expected = { bytes: this.#bytes, children: this.#nodes.size - 1, ephemeral: owned };
+    always(equal(counted, expected), 'the tree counts and lists no node that is gone', counted);
   }
 
   save(): string {
-    this.#checkWhole();
+    this.#checkConsistency();
     const nodes = [...this.#nodes]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([path, { children: _, ...node }]): Saved['nodes'][number] => [path, node]);
-    const sessions = [...this.#sessions].map(([id, { ttlMs, last }]): Saved['sessions'][number] => [
-      id,
-      ttlMs,
-      last,
-    ]);
+    const sessions: Saved['sessions'] = [...this.#sessions].map(([id, { ttlMs, last }]) => [id, ttlMs, last]);
     return JSON.stringify({ zxid: this.#zxid, nodes, sessions } satisfies Saved);
   }
 
@@ -333,7 +299,7 @@ export class Tree implements StateMachine {
     this.#bytes = nodes.reduce((sum, [path, node]) => sum + sizeOf(path, node), 0);
     this.#nodes.clear();
     this.#sessions.clear();
-    for (const [id, ttlMs, last] of sessions) this.#sessions.set(id, { ttlMs, last, nodes: new Set() });
+    for (const [id, ttlMs, last] of sessions) this.#sessions.set(id, newSession(ttlMs, last));
     // The paths are sorted and a parent's path is a prefix of its child's, so parents come first.
     for (const [path, node] of nodes) {
       this.#nodes.set(path, { ...node, children: new Set() });
@@ -341,6 +307,6 @@ export class Tree implements StateMachine {
       if (node.owner !== null) this.#sessions.get(node.owner)?.nodes.add(path);
       sometimes(node.owner !== null, 'a snapshot holds an ephemeral node');
     }
-    this.#checkWhole();
+    this.#checkConsistency();
   }
 }

@@ -1,8 +1,6 @@
 /**
- * Watches: clients that wait for the first change of a node after their last read. Each watch fires once.
- * Watches are not replicated; only the leader has them. A client that loses its leader sets its watch again
- * at the next one, with the zxid that it has read, as ZooKeeper's clients do with SetWatches. So it misses no
- * change in between.
+ * The watches that wait on the leader. They are not replicated. A client that loses its leader sets its watch again at
+ * the next one, with the zxid that it has read, so it misses no change in between.
  */
 import { sometimes } from '../../harness/node/assertions.ts';
 import type { NodeTimers } from '../../harness/node/program.ts';
@@ -18,31 +16,27 @@ interface Watch extends Waiting {
 
 export class Watches {
   readonly #timers: NodeTimers;
-  readonly #ask: (query: Query) => Outcome;
+  readonly #read: (query: Query) => Outcome;
   readonly #waiting = new Set<Watch>();
 
-  /** @param ask answers a query from the applied state */
-  constructor(timers: NodeTimers, ask: (query: Query) => Outcome) {
+  constructor(timers: NodeTimers, read: (query: Query) => Outcome) {
     this.#timers = timers;
-    this.#ask = ask;
+    this.#read = read;
   }
 
-  /**
-   * Resolves when the query has an answer, or with `UNCHANGED` after `waitMs`. Setting the watch also runs the query,
-   * in the same synchronous step, so no change is missed.
-   */
+  /** Resolves when the query finds a change, or with `UNCHANGED` after `waitMs`. The query also runs at once. */
   set(query: Query, waitMs: number): Promise<Outcome> {
     return new Promise((resolve, reject) => {
       const watch = { query, resolve, reject };
       this.#waiting.add(watch);
-      this.#look(watch);
+      this.#fireIfChanged(watch);
       if (this.#waiting.has(watch)) this.#timers.after(waitMs, () => this.#settle(watch, UNCHANGED));
     });
   }
 
   /** Call this after each applied entry. */
   fire(): void {
-    for (const watch of this.#waiting) this.#look(watch);
+    for (const watch of this.#waiting) this.#fireIfChanged(watch);
   }
 
   rejectAll(error: Error): void {
@@ -51,8 +45,8 @@ export class Watches {
     this.#waiting.clear();
   }
 
-  #look(watch: Watch): void {
-    const outcome = this.#ask(watch.query);
+  #fireIfChanged(watch: Watch): void {
+    const outcome = this.#read(watch.query);
     if (!outcome.ok || outcome.value !== null) this.#settle(watch, outcome);
   }
 

@@ -1,6 +1,4 @@
-/**
- * Client operations on the tree: on the node of the operation's key, and on the nodes below it.
- */
+/** Client operations on the tree: on the node of the operation's key, and on the nodes below it. */
 import type { ClientContext, Completion } from '../../harness/client/client.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { Asked } from '../lib/guarded-resource/lock-service.ts';
@@ -21,14 +19,17 @@ export function pathIn(key: Json, value: Json): string {
   return typeof name === 'string' ? `${directoryOf(key)}/${name}` : directoryOf(key);
 }
 
-export function completionOf(asked: Asked<Json>, told: (value: Json) => Json = (value) => value): Completion {
-  if (asked.kind === 'done') return { type: 'ok', value: told(asked.value) };
+export function completionOf(
+  asked: Asked<Json>,
+  toResult: (value: Json) => Json = (value) => value,
+): Completion {
+  if (asked.kind === 'done') return { type: 'ok', value: toResult(asked.value) };
   return { type: asked.kind === 'refused' ? 'fail' : 'info', error: asked.error };
 }
 
 /** Like `completionOf`, but an unknown outcome counts as a failure, because the operation has no effect. */
-export function completionOfRead(asked: Asked<Json>, told?: (value: Json) => Json): Completion {
-  return completionOf(asked.kind === 'unknown' ? { ...asked, kind: 'refused' } : asked, told);
+export function completionOfRead(asked: Asked<Json>, toResult?: (value: Json) => Json): Completion {
+  return completionOf(asked.kind === 'unknown' ? { ...asked, kind: 'refused' } : asked, toResult);
 }
 
 /** The tree's reasons to refuse a change that depend only on its nodes. */
@@ -37,7 +38,7 @@ const REFUSALS = ['node-exists', 'no-node', 'bad-version', 'not-empty'];
 /** Turns the completion of a change into one whose result is `done`, or the tree's reason to refuse the change. */
 export function decisionOf(completion: Completion): Completion {
   if (completion.type === 'ok') return { type: 'ok', value: 'done' };
-  const reason = REFUSALS.find((one) => completion.type === 'fail' && completion.error === one);
+  const reason = REFUSALS.find((refusal) => completion.type === 'fail' && completion.error === refusal);
   return reason === undefined ? completion : { type: 'ok', value: reason };
 }
 
@@ -84,10 +85,7 @@ export class Znodes {
     return completionOfRead(asked, (found) => (found as ChildStat[]).map(({ name }) => name));
   }
 
-  /**
-   * Reads the key's own node and waits for its next change. Each renewal of the watch still asks for the first change
-   * after that read.
-   */
+  /** Reads the key's own node, and waits for the first change after that read. */
   async watch(key: Json, deadline: number): Promise<Completion> {
     const path = directoryOf(key);
     const read = await this.#ask('get', { path }, deadline);
@@ -107,7 +105,6 @@ export class Znodes {
     return { type: 'fail', error: 'no-event' };
   }
 
-  /** Sends a change. Opens a session first if there is none. */
   async #command(f: string, body: JsonObject, deadline: number): Promise<Asked<Json>> {
     const opened = await this.#session.open(deadline);
     return opened.kind === 'done' ? this.#session.command(f, body, deadline) : opened;

@@ -1,11 +1,8 @@
 /**
- * Balances requests by consistent hashing with bounded loads. Requests for one key usually go to the same backend,
- * which is good for its caches. But no backend gets much more than its share, even if all clients ask for one key.
+ * Balances requests by consistent hashing with bounded loads. A backend counts as down if it leaves a request or a
+ * health check unanswered, and its requests then go to other backends. Each balancer tracks loads and health by itself.
  *
- * A backend is down if it leaves a request or a health check unanswered. Its requests go to other backends, so they may
- * be done twice. Each balancer counts only its own requests, and finds out by itself which backends are up.
- *
- * Checkers count again from the log entries `balancer-started`, `backends`, `assigned` and `ended`.
+ * The checkers recompute the loads from the log entries `balancer-started`, `backends`, `assigned` and `ended`.
  */
 import { equal, type JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -30,8 +27,8 @@ export class Balancer {
   readonly #calls: Calls;
   readonly #loads: BoundedLoads;
   readonly #down = new Set<NodeId>();
-  /** The backend of each request in progress, by id. Assertions hold the loads against it. */
-  readonly #open = new Map<string, NodeId>();
+  /** The backend of each request in progress, by id. Assertions compare it with the loads. */
+  readonly #inProgress = new Map<string, NodeId>();
   readonly #backlog = new Backlog(PIECE_BYTES_MAX);
   /** Unique to this start of the node, so that backends never mistake a new request for an old one. */
   readonly #incarnation: string;
@@ -59,7 +56,7 @@ export class Balancer {
     always(members.epoch > this.#members.epoch, 'a balancer never returns to an older list');
     this.#members = members;
     logPlacement(this.#context.log, members.epoch, new HashRing(members.backends));
-    this.#spread();
+    this.#rebuildRing();
   }
 
   /** The epoch in use, and the number of requests in progress at each leaving backend. */
@@ -70,36 +67,36 @@ export class Balancer {
 
   /** The backends that have requests of this balancer, or can get some. */
   get used(): NodeId[] {
-    return [...new Set([...this.#members.backends, ...this.#open.values()])];
+    return [...new Set([...this.#members.backends, ...this.#inProgress.values()])];
   }
 
   serve(request: JsonObject): Promise<JsonObject> {
     const work = { key: textOf(request, 'key'), ...('body' in request && { body: request.body }) };
-    return this.#backlog.admit(work, () => this.#pass(work));
+    return this.#backlog.admit(work, () => this.#forward(work));
   }
 
-  async #pass(work: Work): Promise<JsonObject> {
+  async #forward(work: Work): Promise<JsonObject> {
     const { key } = work;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      if (this.#up().length === 0) {
+      if (this.#liveBackends().length === 0) {
         if (attempt === 0) throw new Refusal('no backend is up');
         break;
       }
       const backend = this.#loads.assign(key);
       const id = `${this.#incarnation}/${++this.#requests}`;
       this.#context.log.info('assigned', { id, backend, key });
-      always(!this.#open.has(id), 'each request has its own id');
+      always(!this.#inProgress.has(id), 'each request has its own id');
       always(this.#members.backends.includes(backend), 'only a backend of the list gets new requests');
       sometimes(attempt > 1, 'a request goes to a third backend');
-      this.#open.set(id, backend);
+      this.#inProgress.set(id, backend);
       const answer = await this.#calls.ask(backend, { f: 'work', id, ...work }, ANSWER_MS);
       this.#loads.release(backend);
-      this.#open.delete(id);
-      const open = [...this.#open.values()].filter((node) => node === backend).length;
+      this.#inProgress.delete(id);
+      const open = [...this.#inProgress.values()].filter((node) => node === backend).length;
       always(this.#loads.loadOf(backend) === open, 'the load of a backend is the number of its requests');
       this.#context.log.info('ended', { id, backend });
       if (answer !== undefined) return { backend, ...answer };
-      this.#mark(backend, false);
+      this.#setHealth(backend, false);
     }
     // A backend may have done the request, or may still do so.
     throw new Error('no backend answered');
@@ -110,31 +107,30 @@ export class Balancer {
       const checks = this.#members.backends.map(async (node) => {
         const answer = await this.#calls.ask(node, { f: 'health' }, HEALTH_MS);
         const isUp = answer !== undefined && !rarely('miss the answer to a health check');
-        this.#mark(node, isUp);
-        always(
-          this.#up().includes(node) === (isUp && this.#members.backends.includes(node)),
-          'a backend is up if it answers',
-        );
+        this.#setHealth(node, isUp);
+        const isUsable = isUp && this.#members.backends.includes(node);
+        always(this.#liveBackends().includes(node) === isUsable, 'a backend is up if it answers');
       });
       await Promise.all(checks);
       await pause(this.#context.timers, HEALTH_MS);
     }
   }
 
-  #mark(backend: NodeId, isUp: boolean): void {
-    if (this.#down.has(backend) !== isUp) return;
+  #setHealth(backend: NodeId, isUp: boolean): void {
+    const wasUp = !this.#down.has(backend);
+    if (isUp === wasUp) return;
     if (isUp) this.#down.delete(backend);
     else this.#down.add(backend);
-    this.#spread();
+    this.#rebuildRing();
   }
 
-  #up(): NodeId[] {
+  #liveBackends(): NodeId[] {
     return this.#members.backends.filter((node) => !this.#down.has(node));
   }
 
-  #spread(): void {
+  #rebuildRing(): void {
     const { epoch, backends, leaving } = this.#members;
-    const up = this.#up();
+    const up = this.#liveBackends();
     this.#loads.changeTo(new HashRing(up));
     this.#context.log.info('backends', { epoch, members: [...backends, ...leaving], up });
   }

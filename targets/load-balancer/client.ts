@@ -1,7 +1,4 @@
-/**
- * The client. Each process prefers one of the balancers, and asks the other one if that does not help. A request may
- * then be done twice, which is allowed here: requests are idempotent.
- */
+/** The client. Each process prefers one balancer, and retries at the other. Requests are idempotent. */
 import { completionOf, type ClientFactory, type Completion } from '../../harness/client/client.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import { withLargeValues } from '../lib/large-values.ts';
@@ -19,7 +16,7 @@ export const client: ClientFactory = withLargeValues((context) => ({
   async invoke({ f, key = null, value }, timeoutMs) {
     const request = f === 'send' ? { key, body: value } : { key: value };
     const deadline = context.now() + timeoutMs;
-    let unknown: Completion | undefined;
+    let unknownOutcome: Completion | undefined;
     for (let attempt = context.process; ; attempt++) {
       const balancer = BALANCERS[attempt % BALANCERS.length];
       const leftMs = Math.max(1, deadline - context.now());
@@ -28,8 +25,8 @@ export const client: ClientFactory = withLargeValues((context) => ({
       if (completion.type === 'ok')
         return f === 'send' ? { ...completion, value: bodyOf(completion.value) } : completion;
       // Once an outcome is unknown, it stays so: a later refusal does not mean that the request was not done.
-      if (completion.type === 'info') unknown = completion;
-      if (context.now() + PAUSE_MS >= deadline) return unknown ?? completion;
+      if (completion.type === 'info') unknownOutcome = completion;
+      if (context.now() + PAUSE_MS >= deadline) return unknownOutcome ?? completion;
       await context.sleep(PAUSE_MS);
     }
   },

@@ -1,10 +1,6 @@
 /**
- * The nodes of the load balancer. The first two balance requests, and all others are backends. Backends come and go, so
- * there is a numbered list of them. Only the first node changes the list, which keeps the order of changes simple: a
- * list with a higher epoch is newer.
- *
- * Each balancer keeps the newest list on its disk. It uses a list only when it is durable there, and never goes back to
- * an older one, even through a crash.
+ * The list of backends. Only the first balancer changes it, so a list with a higher epoch is always newer. A balancer
+ * uses a list only when it is on its disk, so that it never returns to an older list, even after a crash.
  */
 import type { Json } from '../../harness/base/json.ts';
 import { always } from '../../harness/node/assertions.ts';
@@ -12,7 +8,6 @@ import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { inOrder } from '../lib/node-order.ts';
 import { DurableState, markOf } from '../lib/storage/durable-state.ts';
 
-/** The balancer that changes the list of members. */
 export const REGISTRAR: NodeId = 'n1';
 export const BALANCERS: readonly NodeId[] = [REGISTRAR, 'n2'];
 
@@ -24,7 +19,6 @@ export type Members = {
   readonly leaving: readonly NodeId[];
 };
 
-/** The members when the cluster starts for the first time. */
 function firstMembers({ id, peers, spares }: NodeContext): Members {
   const backends = [id, ...peers].filter((node) => !BALANCERS.includes(node) && !spares.includes(node));
   return { epoch: 1, backends: backends.sort(inOrder), leaving: [] };

@@ -1,7 +1,4 @@
-/**
- * Lets a nemesis read and change the members. A backend that leaves is a member until it has finished its requests.
- * It gets no new ones, so the nemesis must not count on it: the change is pending.
- */
+/** Lets a nemesis read and change the members. A removal is pending while the backend finishes its requests. */
 import type { Membership } from '../../harness/cluster/membership.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { BALANCERS, REGISTRAR, type Members } from './members.ts';

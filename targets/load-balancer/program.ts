@@ -1,7 +1,4 @@
-/**
- * The node program. All nodes run the same program, and each finds out its role from its name. Broken variants replace
- * one of the parts.
- */
+/** The node program. A node's name decides its role. Broken variants replace one of the parts. */
 import { always } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeContext, type NodeProgram, type RunningNode } from '../../harness/node/program.ts';
 import { Calls } from '../lib/calls.ts';
@@ -12,7 +9,6 @@ import { Balancer } from './balancer.ts';
 import { BALANCERS, MemberList, REGISTRAR, type Members } from './members.ts';
 import { Registrar, type Inform, type Report } from './registrar.ts';
 
-/** A balancer has this long to answer the registrar. */
 const REPORT_MS = 500;
 
 const CORRECT = { Loads: BoundedLoads, Registrar };
@@ -39,10 +35,10 @@ function startBackend(context: NodeContext): RunningNode {
   return { status: () => ({ role: 'backend' }) };
 }
 
-async function startBalancer(context: NodeContext, { Loads, Registrar: Own }: Parts): Promise<RunningNode> {
+async function startBalancer(context: NodeContext, parts: Parts): Promise<RunningNode> {
   const list = new MemberList(context);
   await list.recover();
-  const inform = async (members: Members): Promise<Report> => {
+  const adopt = async (members: Members): Promise<Report> => {
     const kept = list.keep(members);
     const isOnDisk = list.mark();
     await kept;
@@ -51,15 +47,15 @@ async function startBalancer(context: NodeContext, { Loads, Registrar: Own }: Pa
     context.failPoint('members-adopted');
     return balancer.report();
   };
-  const calls = new Calls(context, (_from, request) => inform(request as Members));
-  const balancer: Balancer = new Balancer(context, calls, Loads);
+  const calls = new Calls(context, (_from, request) => adopt(request as Members));
+  const balancer: Balancer = new Balancer(context, calls, parts.Loads);
   balancer.use(list.newest);
   void balancer.watch();
-  const informAny: Inform = async (node, members) =>
+  const inform: Inform = async (node, members) =>
     node === context.id
-      ? inform(members)
+      ? adopt(members)
       : ((await calls.ask(node, members, REPORT_MS)) as Report | undefined);
-  const registrar = context.id === REGISTRAR ? new Own(context, list, informAny) : undefined;
+  const registrar = context.id === REGISTRAR ? new parts.Registrar(context, list, inform) : undefined;
   void registrar?.run();
   context.clients.serve(
     withinLimits({

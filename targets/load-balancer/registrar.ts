@@ -1,9 +1,6 @@
 /**
- * Changes the list of members. A new backend gets requests at once. A backend that leaves is drained: first all
- * balancers stop sending it new requests. When none of them waits for an answer from it, it is removed from the list.
- * It can then be shut down, and no client notices.
- *
- * A balancer that does not answer may still send requests. So a backend cannot leave as long as a balancer is down.
+ * Changes the list of backends. A backend that leaves is drained first: the balancers stop sending it new requests, and
+ * it is removed when all of them report that it has none in progress. So it cannot leave while a balancer is down.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
@@ -11,7 +8,6 @@ import { Refusal, type NodeContext, type NodeId } from '../../harness/node/progr
 import { pause } from '../lib/calls.ts';
 import { BALANCERS, type MemberList, type Members } from './members.ts';
 
-/** Time between two reports of the balancers. */
 const ROUND_MS = 50;
 /** On a rare path, the reports are this old when the registrar acts on them. */
 const LATE_MS = 300;
@@ -44,17 +40,16 @@ export class Registrar {
     if (!this.#context.peers.includes(node)) throw new Refusal(`unknown node: ${node}`);
     const others = backends.filter((each) => each !== node);
     if (add !== null && others.length === backends.length) {
-      await this.#decide(
-        [...backends, node],
-        leaving.filter((each) => each !== node),
-      );
+      const stillLeaving = leaving.filter((each) => each !== node);
+      await this.#decide([...backends, node], stillLeaving);
     }
     if (remove !== null && others.length < backends.length) {
       if (others.length === 0) throw new Refusal(`${node} is the last backend`);
       await this.#decide(others, this.mustDrain() ? [...leaving, node] : leaving);
     }
-    // A later list may be decided during the wait, and is not durable at its end.
-    const [answer, isOnDisk] = [this.#list.newest, this.#list.mark()];
+    // Read before the wait: a list that is decided during the wait is not durable when the wait ends.
+    const answer = this.#list.newest;
+    const isOnDisk = this.#list.mark();
     await this.#list.keep(answer);
     always(isOnDisk(), 'the registrar answers only with a durable list');
     return answer;
@@ -63,19 +58,19 @@ export class Registrar {
   /** Sends the list to the balancers in rounds, and removes the backends that are drained. */
   async run(): Promise<never> {
     for (;;) {
-      const [members, isOnDisk] = [this.#list.newest, this.#list.mark()];
+      const members = this.#list.newest;
+      const isOnDisk = this.#list.mark();
       await this.#list.keep(members);
       always(isOnDisk(), 'the registrar spreads only a durable list');
       const reports = await Promise.all(BALANCERS.map((balancer) => this.#inform(balancer, members)));
       if (rarely('act late on reports')) await pause(this.#context.timers, LATE_MS);
-      const staying = members.leaving.filter((node) => !isDrained(node, members.epoch, reports));
+      const draining = members.leaving.filter((node) => !isDrained(node, members.epoch, reports));
       const isNewest = members.epoch === this.#list.newest.epoch;
       sometimes(!isNewest, 'the list changes while the balancers report');
-      sometimes(
-        staying.length > 0 && reports.includes(undefined),
-        'a silent balancer keeps a backend from leaving',
-      );
-      if (isNewest && staying.length < members.leaving.length) await this.#decide(members.backends, staying);
+      const isBlocked = draining.length > 0 && reports.includes(undefined);
+      sometimes(isBlocked, 'a silent balancer keeps a backend from leaving');
+      if (isNewest && draining.length < members.leaving.length)
+        await this.#decide(members.backends, draining);
       await pause(this.#context.timers, ROUND_MS);
     }
   }
@@ -85,15 +80,11 @@ export class Registrar {
   }
 
   async #decide(backends: readonly NodeId[], leaving: readonly NodeId[]): Promise<void> {
-    const all = [...backends, ...leaving];
-    always(
-      backends.length > 0 && new Set(all).size === all.length,
-      'a list has a backend, and names no node twice',
-    );
-    always(
-      this.#list.newest.backends.every((node) => all.includes(node)),
-      'a backend drains before it leaves',
-    );
+    const listed = new Set([...backends, ...leaving]);
+    const hasNoDuplicate = listed.size === backends.length + leaving.length;
+    always(backends.length > 0 && hasNoDuplicate, 'a list has a backend, and names no node twice');
+    const keepsActiveBackends = this.#list.newest.backends.every((node) => listed.has(node));
+    always(keepsActiveBackends, 'a backend drains before it leaves');
     await this.#list.keep({ epoch: this.#list.newest.epoch + 1, backends, leaving });
     this.#context.failPoint('members-decided');
   }

@@ -1,6 +1,4 @@
-/**
- * A load balancer as a target: two balancers, and backends that come and go.
- */
+/** A load balancer as a target: two balancers, and backends that come and go. */
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -44,7 +42,7 @@ export default defineTarget({
   mayMiss: () => 1,
   options: { epsilon: EPSILON, keysMax: 100 },
   upOptions: { epsilon: 0.25, keysMax: 10_000 },
-  // The checkers count with `EPSILON`, so that stays.
+  // The checkers rely on `EPSILON`, so a search does not vary it.
   searchOptions: { keysMax: { least: 1, most: 16 } },
   unrecorded: ['used'],
   invariants: {

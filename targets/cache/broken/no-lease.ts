@@ -1,5 +1,5 @@
 /**
- * Wrong on purpose: a cache server takes a value from any client, without a look at the token.
+ * Wrong on purpose: a cache server takes a value from any client, without checking the token.
  *
  * A client can be slow between reading the store and filling in the value. If the key is written and invalidated in
  * between, the client puts the old value back, and no further invalidation removes it.

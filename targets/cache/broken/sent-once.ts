@@ -9,7 +9,6 @@ import { cacheProgram } from '../program.ts';
 import { Store } from '../store.ts';
 
 class SentOnce extends Store {
-  /** The latest change that each server was sent. */
   readonly #sent = new Map<NodeId, number>();
 
   protected override changedAfter(since: number, server: NodeId): Changed {

@@ -1,8 +1,8 @@
 /**
  * Wrong on purpose: a value counts as fresh until the cache server hears of a change.
  *
- * That is right as long as the store can be heard. A server that is cut off from it hears of no change, and returns old
- * values until the network is mended.
+ * That is right while the store is reachable. A server that is cut off from it hears of no change, and returns old
+ * values until the partition heals.
  */
 import { Entries, type Copy } from '../entries.ts';
 import { cacheProgram } from '../program.ts';

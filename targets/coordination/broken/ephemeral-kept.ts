@@ -1,8 +1,7 @@
 /**
  * Wrong on purpose: a session ends, but its ephemeral nodes stay.
  *
- * No safety property breaks. But a lock whose holder died is lost for ever, because its node stays first in
- * line.
+ * No safety property breaks. But a lock whose holder died is never released, because its node stays first in line.
  */
 import type { StateMachine } from '../../lib/replicated-log/state-machine.ts';
 import { coordinationProgram } from '../node.ts';

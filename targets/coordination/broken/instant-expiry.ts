@@ -1,8 +1,8 @@
 /**
  * Wrong on purpose: a new leader expires all sessions from which it has not heard.
  *
- * It cannot have heard from them, because they talked to its predecessor. So it ends all sessions when it
- * takes office, although their clients still rely on them.
+ * It cannot have heard from them, because they talked to its predecessor. So it ends all sessions as soon as it is
+ * elected, although their clients still rely on them.
  */
 import { coordinationProgram } from '../node.ts';
 import { CoordinationServer } from '../server.ts';

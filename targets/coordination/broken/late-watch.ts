@@ -1,9 +1,8 @@
 /**
  * Wrong on purpose: a watch reports only changes after it was set.
  *
- * The node may change between a client's read and its watch, or while the client sets the watch again at
- * another server. The client then learns of a later change or of none, and continues with old data. (Apache
- * Helix had this bug: pull request 44, "fixed a bug at WriteLock caused by read-delete race on a znode".)
+ * The node may change between a client's read and its watch, or while the client sets the watch again at another
+ * server. The client then misses that change, and continues with old data (Apache Helix, pull request 44).
  */
 import { isJsonObject } from '../../../harness/base/json.ts';
 import { coordinationProgram } from '../node.ts';

@@ -1,9 +1,7 @@
 /**
  * Wrong on purpose: clients sort the line by whole node names, which begin with the name of the client.
  *
- * A client that came later can then see itself as first, while another client already holds the lock
- * (ZOOKEEPER-2931: "WriteLock recipe: Fix bug in znode ordering when the sessionId is part of the znode
- * name").
+ * A client that came later can then see itself as first, while another client holds the lock (ZOOKEEPER-2931).
  */
 import { coordinationClient } from '../client.ts';
 import { Line } from '../line.ts';

@@ -1,9 +1,8 @@
 /**
- * Wrong on purpose: a leader confirms heartbeats from its own state, without asking a majority whether it
- * still leads.
+ * Wrong on purpose: a leader confirms heartbeats without asking a majority whether it still leads.
  *
- * A leader that was cut off may have been deposed without knowing it. It then extends a session that its
- * successor never hears from and expires. The client keeps a lock that another client already holds.
+ * A leader that was cut off may have been deposed without knowing it. It then extends a session that its successor
+ * never hears from and expires. The client keeps a lock that another client already holds.
  */
 import type { Outcome } from '../../lib/replicated-log/state-machine.ts';
 import { coordinationProgram } from '../node.ts';

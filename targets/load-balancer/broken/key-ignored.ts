@@ -1,5 +1,5 @@
 /**
- * Wrong on purpose: a balancer spreads requests over the backends without a look at their keys.
+ * Wrong on purpose: a balancer spreads requests over the backends regardless of their keys.
  *
  * The loads are as even as they should be. But each backend sees all keys, so its cache helps much less.
  */
