@@ -1,7 +1,7 @@
 /**
- * Anti-entropy: each node compares its keys with one other node after another, by their Merkle trees, and exchanges the
- * keys that differ. So replicas become equal after a fault even if no client reads the keys. A message has one key, or
- * the digests of a few. New owners get their keys in the same way, and former owners hand theirs over.
+ * Anti-entropy: each node compares its Merkle tree with that of one other node after another, and exchanges the keys
+ * that differ. So replicas become equal after a fault even if no client reads the keys. New owners get their keys in
+ * the same way.
  */
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
@@ -14,7 +14,6 @@ import type { Replica } from './replica.ts';
 import { isSmall as isSmallCopy } from './versions.ts';
 import { isSameRound } from './view.ts';
 
-/** Time from the end of one comparison to the next. */
 const PAUSE_MS = 200;
 
 export class AntiEntropy {
@@ -37,7 +36,7 @@ export class AntiEntropy {
     void this.run();
   }
 
-  /** Fetches from all other members what this node lacks. False if one does not answer. */
+  /** Fetches the versions that this node lacks from all other members. False if one does not answer. */
   async fetchAll(): Promise<boolean> {
     const others = this.#replica.ring.nodes.filter((node) => node !== this.#context.id);
     return !(await Promise.all(others.map((peer) => this.#compare(peer, [])))).includes(false);
@@ -73,7 +72,7 @@ export class AntiEntropy {
     if (answer === undefined) return false;
     const { keys, parts = [] } = answer;
     sometimes(part.length > 1, 'a comparison goes two levels down the Merkle tree');
-    if (keys !== undefined) return this.#exchange(peer, part, new Map(keys));
+    if (keys !== undefined) return this.#exchangeKeys(peer, part, new Map(keys));
     for (const [digit, theirs] of parts.entries()) {
       const inner = [...part, digit];
       const isEqual = this.#replica.treeWith(peer).at(inner).digest === theirs;
@@ -82,8 +81,7 @@ export class AntiEntropy {
     return true;
   }
 
-  /** Exchanges the keys that differ in a small subtree. */
-  async #exchange(
+  async #exchangeKeys(
     peer: NodeId,
     part: readonly number[],
     theirs: ReadonlyMap<string, number>,
@@ -97,17 +95,14 @@ export class AntiEntropy {
   /** Fetches the other node's versions of a key. A small copy goes along; the other node fetches a large one itself. */
   async #fetch(peer: NodeId, key: string): Promise<boolean> {
     const replica = this.#replica;
-    const [{ view }, own, isOnDisk] = [replica, replica.copy(key), replica.mark()];
+    const { view } = replica;
+    const localCopy = replica.copy(key);
+    const isOnDisk = replica.mark();
     // The other node must not learn of a version that a crash here could undo.
     await replica.durable();
     always(isOnDisk(), 'a repair sends only durable versions');
-    let request: Exchange = {
-      f: 'exchange',
-      view,
-      kind: 'repair',
-      key,
-      versions: isSmallCopy(own, replica.options.pieceBytes) ? own : [],
-    };
+    const versions = isSmallCopy(localCopy, replica.options.pieceBytes) ? localCopy : [];
+    let request: Exchange = { f: 'exchange', view, kind: 'repair', key, versions };
     for (;;) {
       const answer = await this.#peers.exchange(peer, request, REPAIR_MS);
       if (answer === undefined || !isSameRound(view, replica.view)) return false;
@@ -116,10 +111,9 @@ export class AntiEntropy {
       const copy = replica.merge(key, answer.versions);
       sometimes(request.except !== undefined && answer.more, 'a repair fetches a key in pieces');
       if (!answer.more) return true;
-      const { seen } = seenAfter({ ...NOTHING_SEEN, seen: request.except ?? {} }, [
-        ...copy,
-        ...answer.versions,
-      ]);
+      // Asks for the next piece: all versions except those that this node has seen.
+      const seenBefore = { ...NOTHING_SEEN, seen: request.except ?? {} };
+      const { seen } = seenAfter(seenBefore, [...copy, ...answer.versions]);
       request = { ...request, versions: [], except: seen };
     }
   }
@@ -127,9 +121,9 @@ export class AntiEntropy {
   /** Undefined rejects the request: trees of different views have different keys. */
   answer(from: NodeId, { view, part, digest, isSmall }: Compare): Compared | undefined {
     if (!isSameRound(view, this.#replica.view)) return undefined;
-    const own = this.#replica.treeWith(from).at(part);
-    if (own.digest === digest) return {};
-    if (own.isSmall && isSmall) return { keys: [...own.digests] };
-    return { parts: Array.from({ length: PARTS }, (_, digit) => own.at([digit]).digest) };
+    const subtree = this.#replica.treeWith(from).at(part);
+    if (subtree.digest === digest) return {};
+    if (subtree.isSmall && isSmall) return { keys: [...subtree.digests] };
+    return { parts: Array.from({ length: PARTS }, (_, digit) => subtree.at([digit]).digest) };
   }
 }

@@ -1,10 +1,9 @@
 /**
- * The client. It keeps what it has last seen of each key: the values, and the context that came with them. A write
- * or a delete sends the context along, and so replaces exactly these values. Its result is the list of them.
+ * The client. It keeps the values and the context that it has last seen of each key. A write or a delete sends that
+ * context, and so replaces exactly those values. The operation's result is the list of the replaced values.
  *
- * Any node can answer. The client changes its node every second, and after a failure. If clients stayed where they had
- * an answer, all would gather at the node that was never down, and wait there when it fails. A request skips nodes that
- * are down or silent.
+ * The client changes its node every second, and after a failure. Otherwise all clients would gather at the node that
+ * was never down, and would all wait when that node fails.
  */
 import {
   completionOf,
@@ -18,11 +17,8 @@ import { withLargeValues } from '../lib/large-values.ts';
 import { waryCalls } from '../lib/wary-calls.ts';
 import { isBlindWrite, isStrictKey } from '../workloads/siblings.ts';
 
-/** For how long the client asks the same node. */
 const STAY_MS = 1000;
-/** Pause before the copies are compared again. */
 const POLL_MS = 100;
-/** Time that a node has to return its copy. */
 const COPY_MS = 500;
 /** A comparison of copies shows only the beginning of a long text. */
 const TEXT_LENGTH_MAX = 100;
@@ -35,13 +31,13 @@ interface Seen {
 const NOTHING: Seen = { values: [], context: null };
 
 export const client: ClientFactory = (context) => {
-  const ofValues = valueClient(context);
+  const valueOperations = valueClient(context);
   return {
-    // Copies show only the beginnings of large values, which `withLargeValues` would take for damage.
+    // Copies show only the beginnings of large values, which `withLargeValues` would report as damage.
     invoke: (invocation, timeoutMs) =>
       invocation.f === 'copies'
         ? copies(context, invocation.key ?? null, timeoutMs)
-        : ofValues.invoke(invocation, timeoutMs),
+        : valueOperations.invoke(invocation, timeoutMs),
   };
 };
 
@@ -49,13 +45,13 @@ const valueClient = withLargeValues((context) => {
   const seen = new Map<string, Seen>();
   const call = waryCalls(context);
   let { node } = context;
-  let leaving = context.now() + STAY_MS;
+  let switchAt = context.now() + STAY_MS;
   const request = async (f: string, body: JsonObject, timeoutMs: number): Promise<Reply> => {
     const deadline = context.now() + timeoutMs;
     const near = context.near ?? context.nodes;
-    if (context.now() >= leaving) {
+    if (context.now() >= switchAt) {
       node = context.random.pick(near);
-      leaving = context.now() + STAY_MS;
+      switchAt = context.now() + STAY_MS;
     }
     const others = near.filter((other) => other !== node);
     for (;;) {
@@ -78,7 +74,7 @@ const valueClient = withLargeValues((context) => {
       for (let leftMs = timeoutMs; ; leftMs = Math.max(1, deadline - context.now())) {
         const reply = await request(f, body, leftMs);
         if (reply.kind !== 'answer') {
-          leaving = 0;
+          switchAt = 0;
           return completionOf(reply, node);
         }
         const { values: piece = [], context: after = null, more } = reply.body as JsonObject;

@@ -1,14 +1,14 @@
 /**
- * Contexts: what a client has seen of a key. A write replaces these versions, and inherits what they had replaced,
- * because some owner may still hold that. Inherited dots would pile up for ever. So each carries the era in which it
- * was replaced, and is left out once that replacement has reached every node (rounds.ts).
+ * A context says which versions of a key a client has seen. A write replaces these versions, and inherits the dots that
+ * they had replaced, because some owner may still hold those versions. Inherited dots would pile up forever. So each
+ * has the era in which it was replaced, and is dropped once the replacement has reached every node (rounds.ts).
  */
 import { dotsOf, eraOf, union, type Dots } from './dots.ts';
 import { isForgettable, type Version } from './versions.ts';
 
 export type Seen = {
   readonly seen: Dots;
-  /** For each coordinator in `seen`, the last era in which one of its dots was replaced. Absent if one is not yet. */
+  /** For each coordinator in `seen`, the last era in which one of its dots was replaced. Absent if a dot is live. */
   readonly replacedIn: Version['replacedIn'];
 };
 
@@ -21,6 +21,7 @@ export function seenAfter(before: Seen, versions: readonly Version[]): Seen {
     { seen: dotsOf(dot), replacedIn: {} },
   ]);
   parts.push(before);
+  // The era Infinity stands for a dot that is not replaced yet. It wins every maximum, and is left out at the end.
   const eras = new Map<string, number>();
   for (const { seen, replacedIn } of parts) {
     for (const name in seen) {
@@ -45,10 +46,8 @@ export function pastIn(era: number, { seen, replacedIn }: Seen): Pick<Version, '
   };
 }
 
-/** The number of ranges that this era has added to the dots, through gaps and through restarts. */
+/** The number of ranges that belong to this era. Each gap and each restart of a coordinator adds one. */
 export function rangesIn(era: number, dots: Dots): number {
-  return Object.entries(dots).reduce(
-    (sum, [name, { length }]) => sum + (eraOf(name) === era ? length : 0),
-    0,
-  );
+  const inEra = Object.entries(dots).filter(([name]) => eraOf(name) === era);
+  return inEra.reduce((sum, [, ranges]) => sum + ranges.length, 0);
 }

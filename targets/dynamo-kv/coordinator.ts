@@ -20,10 +20,8 @@ import type { Replica } from './replica.ts';
 import { joinOf, pieceOf, without, type Version, type Versions } from './versions.ts';
 import { isSettled } from './view.ts';
 
-/** Time that an owner has to answer. */
-const ANSWER_MS = 1500;
-/** Time that an owner or its fallback node has to answer, with sloppy quorums. */
-const SLOPPY_MS = 300;
+/** How long a node has to respond, by the kind of quorum. A sloppy quorum can ask another node instead. */
+const TIMEOUT_MS = { strict: 1500, sloppy: 300 };
 
 export interface Dependencies {
   readonly context: NodeContext;
@@ -32,7 +30,6 @@ export interface Dependencies {
   readonly peers: Peers;
 }
 
-/** The key of a client's request, and its kind of quorum. */
 export interface Access {
   readonly key: string;
   readonly isStrict: boolean;
@@ -42,7 +39,7 @@ export class Coordinator {
   protected readonly deps: Dependencies;
   /** Number of versions of each key that this incarnation has made in this era. */
   #made = { era: 0, counts: new Map<string, number>() };
-  readonly #open = new Set<Promise<unknown>>();
+  readonly #pendingQuorums = new Set<Promise<unknown>>();
 
   constructor(deps: Dependencies) {
     this.deps = deps;
@@ -70,17 +67,17 @@ export class Coordinator {
     if (copies === undefined) throw new Refusal(`fewer than ${r} nodes have answered`);
     const replaced = union(copies.map((copy) => copy.replaced ?? {}));
     const joined = this.#joined(copies);
-    const all = joined.filter(({ dot }) => !has(replaced, dot));
-    // An answer without versions would not bring the client any further.
-    if (all.length === 0 && joined.length > 0)
+    const current = joined.filter(({ dot }) => !has(replaced, dot));
+    // Later pieces replace all versions of this piece. An empty response is useless, so this reads the next piece.
+    if (current.length === 0 && joined.length > 0)
       return this.read(access, union([except ?? {}, ...joined.map(({ dot }) => dotsOf(dot))]));
-    const versions = pieceOf(all, pieceBytes);
-    return { versions, more: versions.length < all.length || copies.some(({ more }) => more) };
+    const versions = pieceOf(current, pieceBytes);
+    return { versions, more: versions.length < current.length || copies.some(({ more }) => more) };
   }
 
   /** Resolves when the requests that are open now have ended. */
   async drained(): Promise<void> {
-    await Promise.all(this.#open);
+    await Promise.all(this.#pendingQuorums);
   }
 
   /**
@@ -116,61 +113,56 @@ export class Coordinator {
   async #askOwners(request: Exchange, enough: number): Promise<Exchanged[] | undefined> {
     const { options, replica } = this.deps;
     const nodes = replica.ring.ownersOf(request.key, Infinity);
-    const [owners, others] = [nodes.slice(0, options.n), nodes.slice(options.n)];
-    const heard = new Set<NodeId>();
-    const asked = new Map(owners.map((owner) => [owner, this.#ask(owner, request, others, heard)]));
+    const owners = nodes.slice(0, options.n);
+    const fallbacks = nodes.slice(options.n);
+    const responders = new Set<NodeId>();
+    const asked = new Map(owners.map((owner) => [owner, this.#ask(owner, request, fallbacks, responders)]));
     if (request.except === undefined && !rarely('skip a read repair')) void this.#repair(request, asked);
     const quorum = askUntil(
       owners,
       (owner) => asked.get(owner) ?? Promise.resolve(undefined),
       ({ size }) => size >= enough,
     );
-    this.#open.add(quorum);
+    this.#pendingQuorums.add(quorum);
     const answers = await quorum;
-    this.#open.delete(quorum);
+    this.#pendingQuorums.delete(quorum);
     if (answers === undefined) return undefined;
-    const counted =
-      request.kind === 'strict' ? owners.filter((owner) => heard.has(owner)).length : heard.size;
-    always(
-      counted >= (request.versions.length > 0 ? options.w : options.r),
-      'a quorum has enough distinct nodes',
-    );
-    sometimes(!owners.some((owner) => heard.has(owner)), 'a quorum has no owner');
+    const respondingOwners = owners.filter((owner) => responders.has(owner)).length;
+    const counted = request.kind === 'strict' ? respondingOwners : responders.size;
+    const needed = request.versions.length > 0 ? options.w : options.r;
+    always(counted >= needed, 'a quorum has enough distinct nodes');
+    sometimes(respondingOwners === 0, 'a quorum has no owner');
     return [...answers.values()] as Exchanged[];
   }
 
   /**
-   * Asks an owner. With sloppy quorums, falls back on one of `others`; each of them stands in for one owner only.
-   *
-   * @param heard gets the node that answers
+   * Asks an owner, and adds the node that responds to `responders`. With sloppy quorums, it then tries the `fallbacks`.
+   * All owners share that list, so each fallback stands in for only one of them.
    */
   async #ask(
     owner: NodeId,
     request: Exchange,
-    others: NodeId[],
-    heard: Set<NodeId>,
+    fallbacks: NodeId[],
+    responders: Set<NodeId>,
   ): Promise<Exchanged | undefined> {
-    const mayHint = request.kind === 'sloppy' && request.versions.length > 0 && others.length > 1;
-    const answer =
-      mayHint && rarely('take an owner for silent') ? undefined : await this.#exchange(owner, request);
-    if (answer !== undefined) heard.add(owner);
+    const mayHint = request.kind === 'sloppy' && request.versions.length > 0 && fallbacks.length > 1;
+    const skipsOwner = mayHint && rarely('take an owner for silent');
+    const answer = skipsOwner ? undefined : await this.#exchange(owner, request);
+    if (answer !== undefined) responders.add(owner);
     if (answer !== undefined || request.kind === 'strict') return answer;
-    for (let other = others.shift(); other !== undefined; other = others.shift()) {
-      const inPlace = await this.#exchange(other, { ...request, for: owner });
-      if (inPlace === undefined) continue;
-      heard.add(other);
-      return inPlace;
+    for (let fallback = fallbacks.shift(); fallback !== undefined; fallback = fallbacks.shift()) {
+      const fallbackAnswer = await this.#exchange(fallback, { ...request, for: owner });
+      if (fallbackAnswer === undefined) continue;
+      responders.add(fallback);
+      return fallbackAnswer;
     }
     return undefined;
   }
 
-  /** A read asks a second time if the node's copy is large. A write can do without the copy. */
+  /** A node leaves a large copy out of its first response. A read then asks again, but a write needs no copy. */
   async #exchange(node: NodeId, request: Exchange): Promise<Exchanged | undefined> {
-    const answer = await this.deps.peers.exchange(
-      node,
-      request,
-      request.kind === 'strict' ? ANSWER_MS : SLOPPY_MS,
-    );
+    const timeoutMs = request.kind === 'strict' ? TIMEOUT_MS.strict : TIMEOUT_MS.sloppy;
+    const answer = await this.deps.peers.exchange(node, request, timeoutMs);
     const isFirstOfRead = request.versions.length === 0 && request.except === undefined;
     return isFirstOfRead && answer?.more === true ? this.#exchange(node, { ...request, except: {} }) : answer;
   }
@@ -181,19 +173,17 @@ export class Coordinator {
     asked: ReadonlyMap<NodeId, Promise<Exchanged | undefined>>,
   ): Promise<void> {
     const copies = await Promise.all(asked.values());
-    const versions = pieceOf(
-      this.#joined(copies.filter((copy) => copy !== undefined)),
-      this.deps.options.pieceBytes,
-    );
+    const joined = this.#joined(copies.filter((copy) => copy !== undefined));
+    const versions = pieceOf(joined, this.deps.options.pieceBytes);
     for (const [at, owner] of [...asked.keys()].entries()) {
       const copy = copies[at];
       if (copy === undefined || copy.more || without(versions, copy.versions).length === 0) continue;
-      void this.deps.peers.exchange(owner, { ...request, kind: 'repair', versions }, ANSWER_MS);
+      void this.deps.peers.exchange(owner, { ...request, kind: 'repair', versions }, TIMEOUT_MS.strict);
     }
   }
 
   #joined(copies: readonly Exchanged[]): Versions {
-    // A copy is joined already, and most copies are equal. So beginning with the first one spares most of the work.
+    // Most copies are equal, and joining equal copies is fast. So this starts from the first copy and not from [].
     const [first = [], ...others] = copies.map(({ versions }) => versions);
     return others.reduce(joinOf(this.deps.options), first);
   }

@@ -48,7 +48,6 @@ export function union(sets: readonly Dots[]): Dots {
   return all;
 }
 
-/** Joins ranges that overlap or touch. */
 function joined(ranges: readonly Range[]): Range[] {
   const result: Range[] = [];
   for (const [first, last] of ranges.toSorted(([a], [b]) => a - b)) {
@@ -60,12 +59,10 @@ function joined(ranges: readonly Range[]): Range[] {
 }
 
 export function isDots(value: Json): value is Dots {
-  return (
-    isJsonObject(value) &&
-    Object.entries(value).every(
-      ([coordinator, ranges]) =>
-        COORDINATOR.test(coordinator) && Array.isArray(ranges) && ranges.every(isRange),
-    )
+  if (!isJsonObject(value)) return false;
+  return Object.entries(value).every(
+    ([coordinator, ranges]) =>
+      COORDINATOR.test(coordinator) && Array.isArray(ranges) && ranges.every(isRange),
   );
 }
 

@@ -10,7 +10,6 @@ import { eraOf } from './dots.ts';
 import { hasSpread, nameOf, piecesOf, without, type Join, type Versions } from './versions.ts';
 
 const FILE = 'hints.journal';
-/** Time between two attempts to deliver the hints. */
 const PAUSE_MS = 300;
 
 export type Hint = { readonly owner: NodeId; readonly key: string; readonly versions: Versions };
@@ -18,7 +17,6 @@ export type Hint = { readonly owner: NodeId; readonly key: string; readonly vers
 /** Adds versions to a hint, and removes those with the names in `gone`. */
 type Change = Hint & { readonly gone?: readonly string[] };
 
-/** Sends a hint, and returns whether it was confirmed. */
 type Send = (hint: Hint) => Promise<boolean>;
 
 export class Hints {
@@ -41,11 +39,10 @@ export class Hints {
     return this.#hints.size;
   }
 
-  /** All hinted versions of a key, for any owner. */
   held(key: string): Versions {
     const { id, peers } = this.#context;
     return [id, ...peers]
-      .map((owner) => this.#hints.get(placeOf(owner, key))?.versions ?? [])
+      .map((owner) => this.#hints.get(hintKey(owner, key))?.versions ?? [])
       .reduce(this.#join);
   }
 
@@ -68,12 +65,10 @@ export class Hints {
     return markOf(this.#state);
   }
 
-  /** Whether any hinted version was made before this era. */
   hasOlderThan(era: number): boolean {
     return [...this.#hints.values()].some(({ versions }) => versions.some(({ dot }) => eraOf(dot[0]) < era));
   }
 
-  /** Offers the hints to their owners again and again. */
   async run(send: Send): Promise<void> {
     await this.handOver(send);
     this.#context.timers.after(PAUSE_MS, () => void this.run(send));
@@ -87,9 +82,9 @@ export class Hints {
 
   /** Offers one hint after another, as long as the owner answers. */
   async #offer(to: NodeId, send: Send): Promise<boolean> {
-    for (const [place] of [...this.#hints].filter(([, { owner }]) => owner === to)) {
+    for (const [slot] of [...this.#hints].filter(([, { owner }]) => owner === to)) {
       // The hint may have changed during the wait for an earlier one.
-      const hint = this.#hints.get(place);
+      const hint = this.#hints.get(slot);
       if (hint === undefined) continue;
       if (!(await this.deliver(hint, () => send(hint)))) return false;
       this.#context.failPoint('hint-delivered');
@@ -100,14 +95,12 @@ export class Hints {
   /** Sends the hint, and forgets it once the owner has confirmed it. Returns whether the owner confirmed. */
   protected async deliver(hint: Hint, send: () => Promise<boolean>): Promise<boolean> {
     const isConfirmed = await send();
-    const place = placeOf(hint.owner, hint.key);
-    const unsent = without(this.#hints.get(place)?.versions ?? [], hint.versions);
+    const slot = hintKey(hint.owner, hint.key);
+    const unsent = without(this.#hints.get(slot)?.versions ?? [], hint.versions);
     if (isConfirmed) this.forget(hint);
     sometimes(isConfirmed && unsent.length > 0, 'a hint grows while it is delivered');
-    always(
-      without(unsent, this.#hints.get(place)?.versions ?? []).length === 0,
-      'a hint keeps unsent versions',
-    );
+    const kept = this.#hints.get(slot)?.versions ?? [];
+    always(without(unsent, kept).length === 0, 'a hint keeps unsent versions');
     return isConfirmed;
   }
 
@@ -122,23 +115,24 @@ export class Hints {
   }
 
   #apply({ owner, key, versions: added, gone }: Change): void {
-    const [place, names] = [placeOf(owner, key), new Set(gone)];
-    const all = this.#join(this.#hints.get(place)?.versions ?? [], added);
-    const versions = all.filter((version) => !names.has(nameOf(version)));
-    if (versions.length > 0) this.#hints.set(place, { owner, key, versions });
-    else this.#hints.delete(place);
+    const slot = hintKey(owner, key);
+    const goneNames = new Set(gone);
+    const joined = this.#join(this.#hints.get(slot)?.versions ?? [], added);
+    const versions = joined.filter((version) => !goneNames.has(nameOf(version)));
+    if (versions.length > 0) this.#hints.set(slot, { owner, key, versions });
+    else this.#hints.delete(slot);
   }
 
   #image(): Hint[] {
     const hints = [...this.#hints.values()];
     const image = hints.flatMap((hint) => piecesOf(hint.versions).map((versions) => ({ ...hint, versions })));
-    const twin = new Hints(this.#context, this.#join);
-    for (const hint of image) twin.#apply(hint);
-    always(equal([...twin.#hints.values()], hints), 'a shortened journal rebuilds the hints');
+    const rebuilt = new Hints(this.#context, this.#join);
+    for (const hint of image) rebuilt.#apply(hint);
+    always(equal([...rebuilt.#hints.values()], hints), 'a shortened journal rebuilds the hints');
     return image;
   }
 }
 
-function placeOf(owner: NodeId, key: string): string {
+function hintKey(owner: NodeId, key: string): string {
   return `${owner} ${key}`;
 }

@@ -1,6 +1,6 @@
 /**
- * The same store with a promise that it cannot keep: that its operations seem to take effect one at a time. Pass this
- * file to a command in place of the target's name, and the checker shows a history that breaks the promise.
+ * The same store with a claim that it does not meet: linearizability. Pass this file to a command in place of the
+ * target's name, and the checker shows a history that violates the claim.
  *
  * A read asks some of the owners and answers while a write is still on its way to others. So one client can see the new
  * value, and a later read by another client can miss it. A store avoids that by writing back what it has read before it
@@ -16,7 +16,6 @@ import dynamo from './target.ts';
 
 type Values = readonly Json[];
 
-/** A key with siblings, whose operations take effect one at a time. */
 const oneAtATime = defineModel<Values>({
   name: 'siblings',
   summary: 'the concurrent values of a key',

@@ -22,7 +22,6 @@ export class MerkleTree {
   /** The digest of each key's copy. Empty if the tree has parts. */
   #digests = new Map<string, number>();
   #parts: readonly MerkleTree[] = [];
-  /** The cached digest of this subtree. Each change clears it. */
   #digest: number | undefined;
 
   constructor(leafKeys = FEW_KEYS, depth = 0) {
@@ -34,7 +33,6 @@ export class MerkleTree {
     return this.#parts.length === 0;
   }
 
-  /** The keys of a small tree, with their digests. */
   get digests(): ReadonlyMap<string, number> {
     return this.#digests;
   }
@@ -65,9 +63,11 @@ export class MerkleTree {
     }
     this.#partOf(key).delete(key);
     if (!this.#parts.every(({ isSmall }) => isSmall)) return;
-    const all = this.#parts.flatMap(({ digests }) => [...digests]);
-    sometimes(all.length <= this.#leafKeys, 'the parts of a Merkle tree become one again');
-    if (all.length <= this.#leafKeys) [this.#digests, this.#parts] = [new Map(all), []];
+    const remaining = this.#parts.flatMap(({ digests }) => [...digests]);
+    sometimes(remaining.length <= this.#leafKeys, 'the parts of a Merkle tree become one again');
+    if (remaining.length > this.#leafKeys) return;
+    this.#digests = new Map(remaining);
+    this.#parts = [];
   }
 
   /** The subtree for this hash prefix. A small tree has no parts, so it builds a temporary one. */

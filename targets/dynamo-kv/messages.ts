@@ -29,18 +29,16 @@ export type Exchanged = {
   readonly versions: Versions;
   /** Whether versions were left out because of their size. */
   readonly more: boolean;
-  /** What the versions after this piece replace. Another owner may still have that. */
+  /** The dots that the versions after this piece replace. Another owner may still return those as current. */
   readonly replaced?: Dots;
 };
 
-/** Compares a part of the Merkle tree of the keys that both nodes own. */
 export type Compare = {
   readonly f: 'compare';
   readonly view: View;
   /** The hash prefix of the subtree, in hexadecimal digits. */
   readonly part: readonly number[];
   readonly digest: number;
-  /** Whether the sender has few keys in the subtree. */
   readonly isSmall: boolean;
 };
 

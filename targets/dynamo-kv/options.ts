@@ -1,7 +1,4 @@
-/**
- * Options of a node. With the defaults, every read meets every write: of three owners, two confirm a write and two
- * answer a read, so at least one owner does both. Lower numbers answer faster, and give up that promise.
- */
+/** Options of a node. With the defaults, `r + w > n`, so every strict read reaches an owner of the last write. */
 import { UsageError } from '../../harness/base/errors.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { count, flag, defaultValues, parseOptions, option, type OptionValues } from '../lib/options.ts';
@@ -35,7 +32,6 @@ export type DynamoOptions = OptionValues<typeof OPTIONS>;
 
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/** Throws a UsageError that names the option that is unknown or impossible. */
 export function dynamoOptions(given: JsonObject, nodes: number): DynamoOptions {
   const options = parseOptions('dynamo-kv', OPTIONS, given);
   const { n, r, w, pieceBytes } = options;

@@ -1,6 +1,6 @@
 /**
  * Requests to other nodes. This layer merges the views that messages carry, and limits the bytes on each link. Most
- * requests and answers are small, and go out at once. Large ones take turns, one for each peer, because a link drops
+ * requests and answers are small, and go out at once. Large ones go to each peer one at a time, because a link drops
  * messages when its queue is full.
  */
 import type { JsonObject } from '../../harness/base/json.ts';
@@ -13,7 +13,7 @@ import type { View } from './view.ts';
 
 /** Time that another node has for a step of a repair. */
 export const REPAIR_MS = 500;
-/** Additional time for a large request or answer, including the wait for its turn. */
+/** Additional time for a large request or response, including the wait for earlier ones. */
 const LARGE_MS = 2000;
 /** Makes `Calls` wait a second before it repeats a large request. */
 const LARGE_BYTES = 1e6;
@@ -30,8 +30,7 @@ export class Peers {
   readonly #replica: Replica;
   readonly #handler: Handler;
   readonly #calls: Calls;
-  /** The last large request to each peer. */
-  readonly #turns = new Map<NodeId, Promise<unknown>>();
+  readonly #lastLarge = new Map<NodeId, Promise<unknown>>();
 
   constructor(context: NodeContext, replica: Replica, handler: Handler) {
     this.#context = context;
@@ -49,7 +48,7 @@ export class Peers {
   async ask(node: NodeId, message: Message, timeoutMs: number): Promise<Result> {
     if (node === this.#context.id) return this.#handler(node, message);
     const answer = (await (message.f === 'exchange' && this.#isLarge(message)
-      ? this.#askInTurn(node, message, timeoutMs + LARGE_MS)
+      ? this.#askLarge(node, message, timeoutMs + LARGE_MS)
       : this.#calls.ask(node, message, timeoutMs))) as Answer | undefined;
     if (answer !== undefined) this.#replica.learn(answer.view);
     return answer?.result;
@@ -72,23 +71,20 @@ export class Peers {
     return owners.length > 0 && !(await Promise.all(owners.map(pushTo))).includes(false);
   }
 
-  /** Whether the request is large, or asks for a piece and pieces are large. */
   #isLarge({ versions, except }: Exchange): boolean {
     return !isSmall(versions) || (except !== undefined && this.#replica.options.pieceBytes > SMALL_BYTES_MAX);
   }
 
-  #askInTurn(node: NodeId, request: Message, limitMs: number): Promise<Result> {
+  #askLarge(node: NodeId, request: Message, limitMs: number): Promise<Result> {
     const { clock } = this.#context;
     const deadline = clock.monotonic() + limitMs;
-    const answer = Promise.resolve(this.#turns.get(node)).then(async () => {
+    const answer = Promise.resolve(this.#lastLarge.get(node)).then(async () => {
       const timeoutMs = deadline - clock.monotonic();
       return (await this.#calls.transfer(node, request, { timeoutMs, answerBytes: LARGE_BYTES }))?.body;
     });
     // The next request needs only the end of this one, and must not keep its answer in memory.
-    this.#turns.set(
-      node,
-      answer.then(() => undefined),
-    );
+    const ended = answer.then(() => undefined);
+    this.#lastLarge.set(node, ended);
     return answer;
   }
 }

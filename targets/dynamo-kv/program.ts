@@ -1,7 +1,4 @@
-/**
- * The node program. All nodes are equal: each owns a part of the keys, coordinates requests for all keys, and keeps
- * hints for others. Broken variants replace a part, or an option.
- */
+/** The node program. Every node owns some keys, coordinates requests for all keys, and keeps hints for other nodes. */
 import { equal, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeProgram, RunningNode } from '../../harness/node/program.ts';
@@ -38,13 +35,13 @@ async function start(context: NodeContext, parts: Parts): Promise<RunningNode> {
 
   const peers: Peers = new Peers(context, replica, (from, message) => {
     if (message.f === 'exchange') return exchange({ context, replica, hints }, message);
-    if (message.f === 'compare') return onceViewIsSafe(replica, antiEntropy.answer(from, message));
+    if (message.f === 'compare') return whenViewIsDurable(replica, antiEntropy.answer(from, message));
     rounds.hear(from, message);
     return {};
   });
   const antiEntropy: AntiEntropy = new parts.AntiEntropy(context, replica, peers);
   const coordinator = new parts.Coordinator({ context, options, replica, peers });
-  // A hint goes to all owners if its own has lost the key, or if the write's other copies may be on nodes that leave.
+  // A hint goes to all owners if its node no longer owns the key, or while the other copies may be on leaving nodes.
   const send = ({ owner, key, versions }: Hint): Promise<boolean> => {
     const owners = replica.ownersOf(key);
     return peers.push(isSettled(replica.view) && owners.includes(owner) ? [owner] : owners, key, versions);
@@ -60,7 +57,7 @@ async function start(context: NodeContext, parts: Parts): Promise<RunningNode> {
     return true;
   };
   const rounds: Rounds = new Rounds({ context, replica, peers, w: options.w, transfer });
-  // The simulator asks for the status after each event.
+  // Cached, because the simulator asks for the status after each event.
   let members: JsonObject;
   replica.onView = () => {
     members = membersOf(replica);
@@ -79,8 +76,9 @@ async function start(context: NodeContext, parts: Parts): Promise<RunningNode> {
  * A new owner compares its keys only once in a round. If a crash then undid the change of members here, this node would
  * confirm writes for the former owners again.
  */
-async function onceViewIsSafe(replica: Replica, answer?: Compared): Promise<Compared | undefined> {
-  const [{ view }, isOnDisk] = [replica, replica.mark()];
+async function whenViewIsDurable(replica: Replica, answer?: Compared): Promise<Compared | undefined> {
+  const { view } = replica;
+  const isOnDisk = replica.mark();
   if (!isSettled(view)) await replica.durable();
   always(isSettled(view) || isOnDisk(), 'a new owner is answered only when its view is durable here');
   return answer;
@@ -97,12 +95,13 @@ async function exchange(stores: Stores, request: Exchange): Promise<Exchanged | 
   if (!accepts(stores, request)) return undefined;
   const { context, replica, hints } = stores;
   const { key, versions, for: owner, except } = request;
-  checkAge(replica, request);
+  assertRecent(replica, request);
   if (owner !== undefined) hints.hold(owner, key, versions);
   const copy = owner === undefined ? replica.merge(key, versions) : hints.held(key);
-  const isOnDisk = owner === undefined ? replica.mark() : hints.mark();
+  const store = owner === undefined ? replica : hints;
+  const isOnDisk = store.mark();
   context.failPoint('merged');
-  await (owner === undefined ? replica : hints).durable();
+  await store.durable();
   always(isOnDisk(), 'an answer shows only durable versions');
   context.failPoint('durable');
   const { pieceBytes } = replica.options;
@@ -114,12 +113,13 @@ async function exchange(stores: Stores, request: Exchange): Promise<Exchanged | 
   return { versions: piece, more: true, replaced: union(wanted.slice(piece.length).map(({ past }) => past)) };
 }
 
-/** What the count of eras in rounds.ts relies on. */
-function checkAge({ view: own }: Replica, { view, kind, versions }: Exchange): void {
-  always(equal(view.changes, own.changes), 'a request counts only under the members of its sender');
-  if (kind === 'repair') always(view.era === own.era, 'stored versions travel within one era');
-  else for (const { dot } of versions) always(own.era - eraOf(dot[0]) <= 1, 'a write is at most one era old');
-  sometimes(versions.length > 0 && view.era < own.era, 'a write of the last era is accepted');
+/** Asserts the limits on the age of a request, on which the count of eras in rounds.ts relies. */
+function assertRecent({ view: local }: Replica, { view, kind, versions }: Exchange): void {
+  always(equal(view.changes, local.changes), 'a request counts only under the members of its sender');
+  if (kind === 'repair') always(view.era === local.era, 'stored versions travel within one era');
+  else
+    for (const { dot } of versions) always(local.era - eraOf(dot[0]) <= 1, 'a write is at most one era old');
+  sometimes(versions.length > 0 && view.era < local.era, 'a write of the last era is accepted');
 }
 
 /**

@@ -3,7 +3,6 @@
  * must wait until the version is durable. Otherwise a client could replace a version that a crash undoes, and both
  * would be gone. The view is in the same journal, because it decides which versions the node forgets.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { equal, type Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
@@ -40,7 +39,6 @@ type Change =
   | { readonly life: number };
 
 export class Replica {
-  /** Called after each change of the view. */
   onView = (): void => undefined;
   readonly options: DynamoOptions;
   readonly #context: NodeContext;
@@ -50,10 +48,9 @@ export class Replica {
   /** For each other node, the tree of the keys that both own. */
   readonly #trees = new Map<NodeId, MerkleTree>();
   readonly #strays = new Set<string>();
-  /** The keys that have a tombstone. */
-  readonly #deleted = new Set<string>();
+  readonly #deletedKeys = new Set<string>();
   #view = FIRST_VIEW;
-  /** The changes of members when an operator last asked this node for one. The view gets them once they are durable. */
+  /** The `changes` of the last change of members that this node accepted. They enter the view once they are durable. */
   #decided: View['changes'] | undefined;
   #ring: HashRing;
   /** The last era in whose round this node did its part. */
@@ -68,7 +65,6 @@ export class Replica {
     this.#state = new DurableState(context.disk, FILE, () => this.#image());
   }
 
-  /** Reads the journal, and begins a new incarnation. */
   async recover(): Promise<void> {
     await this.#state.recover((record) => this.#apply(record as Change));
     this.#record({ life: this.#incarnation + 1 });
@@ -84,7 +80,7 @@ export class Replica {
   get counts(): Readonly<Record<'keys' | 'tombstones' | 'era' | 'tookPart', number>> {
     return {
       keys: this.#copies.size,
-      tombstones: this.#deleted.size,
+      tombstones: this.#deletedKeys.size,
       era: this.#view.era,
       tookPart: this.#tookPart,
     };
@@ -116,12 +112,10 @@ export class Replica {
     return this.#copies.get(key) ?? [];
   }
 
-  /** The tree of the keys that this node and the other one both own. */
   treeWith(peer: NodeId): MerkleTree {
-    return getOrInsert(this.#trees, peer, () => new MerkleTree(this.options.leafKeys));
+    return this.#trees.getOrInsertComputed(peer, () => new MerkleTree(this.options.leafKeys));
   }
 
-  /** Joins these versions with the copy, and returns the result. */
   merge(key: string, versions: Versions): Versions {
     const before = this.copy(key);
     const added = versions.length === 0 ? [] : without(this.#join(before, versions), before);
@@ -149,7 +143,6 @@ export class Replica {
     }
   }
 
-  /** Drops a stray key that all its owners have confirmed. */
   drop(key: string): void {
     always(!this.ownersOf(key).includes(this.#context.id), 'an owner never drops its key');
     this.#record({ handedOver: key });
@@ -174,29 +167,27 @@ export class Replica {
     const view = merged(this.#view, other);
     if (equal(view, this.#view)) return;
     always(hasGrown(other, view), 'a merged view has all news');
-    const before = this.#deleted.size;
+    const before = this.#deletedKeys.size;
     this.#record({ view });
-    const keys = before - this.#deleted.size;
+    const keys = before - this.#deletedKeys.size;
     sometimes(keys > 0, 'a tombstone is forgotten');
     if (keys > 0) this.#context.log.info('forgot-tombstones', { keys, era: view.era });
     this.onView();
     this.#limitTombstones();
   }
 
-  /** Starts as many rounds as it takes to forget what this era and the next replace, unless rounds are running. */
+  /** Unless rounds are running, starts enough of them to forget the versions that this era and the next replace. */
   askForRounds(): void {
     const { era, goal } = this.#view;
     if (era >= goal) this.learn({ ...this.#view, goal: era + 1 + ERAS_TO_FORGET });
   }
 
-  /** Records that this node has done its part of the current round. */
   tookPart(): Promise<void> {
     always(this.#strays.size === 0, 'a node that has done its part holds no keys of others');
     this.#record({ tookPart: this.#view.era });
     return this.durable();
   }
 
-  /** Resolves when everything so far would survive a crash. */
   durable(): Promise<void> {
     return this.#state.durable();
   }
@@ -211,7 +202,7 @@ export class Replica {
   }
 
   #limitTombstones(): void {
-    if (this.#deleted.size >= this.options.forgetAt) this.askForRounds();
+    if (this.#deletedKeys.size >= this.options.forgetAt) this.askForRounds();
   }
 
   #record(change: Change): void {
@@ -223,12 +214,12 @@ export class Replica {
     if ('life' in change) this.#incarnation = change.life;
     else if ('tookPart' in change) this.#tookPart = change.tookPart;
     else if ('decided' in change) this.#decided = change.decided;
-    else if ('view' in change) this.#enter(change.view);
+    else if ('view' in change) this.#applyView(change.view);
     else if ('handedOver' in change) this.#set(change.handedOver, []);
     else this.#set(change.key, this.#join(this.copy(change.key), change.versions));
   }
 
-  #enter(view: View): void {
+  #applyView(view: View): void {
     const hasMoved = !equal(view.changes, this.#view.changes);
     const hasMissedRound = view.era > Math.max(this.#view.era, this.#tookPart + 1);
     always(hasGrown(this.#view, view), 'a view only grows');
@@ -240,22 +231,27 @@ export class Replica {
     }
     // The members may have deleted an old version, and forgotten its tombstone, while this node was away.
     const isKept = ({ dot }: Version): boolean => !hasMissedRound || !hasSpread(eraOf(dot[0]), view.era);
-    for (const key of [...(hasMoved || hasMissedRound ? this.#copies.keys() : this.#deleted)])
+    for (const key of [...(hasMoved || hasMissedRound ? this.#copies.keys() : this.#deletedKeys)])
       this.#set(key, this.copy(key).filter(isKept));
     // A node without keys has missed nothing, and must keep what is handed to it from now on.
     if (this.#copies.size === 0) this.#tookPart = view.era;
   }
 
-  #set(key: string, all: Versions): void {
+  /** Stores the copy of a key, and updates the indexes and the Merkle trees. An empty copy removes the key. */
+  #set(key: string, copy: Versions): void {
     const { id } = this.#context;
-    const versions = all.filter((version) => !this.isForgotten(version));
+    const versions = copy.filter((version) => !this.isForgotten(version));
     const owners = this.ownersOf(key);
-    const [isHeld, isOwner] = [versions.length > 0, owners.includes(id)];
+    const isHeld = versions.length > 0;
+    const isOwner = owners.includes(id);
     if (isHeld) this.#copies.set(key, versions);
     else this.#copies.delete(key);
-    this.#strays[isHeld && !isOwner ? 'add' : 'delete'](key);
-    this.#deleted[versions.some(({ isTombstone }) => isTombstone) ? 'add' : 'delete'](key);
-    for (const owner of isOwner ? owners.filter((node) => node !== id) : []) {
+    if (isHeld && !isOwner) this.#strays.add(key);
+    else this.#strays.delete(key);
+    if (versions.some(({ isTombstone }) => isTombstone)) this.#deletedKeys.add(key);
+    else this.#deletedKeys.delete(key);
+    if (!isOwner) return;
+    for (const owner of owners.filter((node) => node !== id)) {
       if (isHeld) this.treeWith(owner).set(key, digestOf(versions));
       else this.treeWith(owner).delete(key);
     }
@@ -266,10 +262,10 @@ export class Replica {
     if (this.#decided !== undefined) image.push({ decided: this.#decided });
     for (const [key, versions] of this.#copies)
       for (const piece of piecesOf(versions, this.options.pieceBytes)) image.push({ key, versions: piece });
-    // The twin builds its trees anew, so this also tests the trees that were kept up change by change.
-    const twin = new Replica(this.#context, this.options);
-    for (const change of image) twin.#apply(change);
-    always(equal(twin.#summary(), this.#summary()), 'a shortened journal rebuilds the replica');
+    // The rebuilt replica computes its trees from scratch, so this also checks the incremental updates of the trees.
+    const rebuilt = new Replica(this.#context, this.options);
+    for (const change of image) rebuilt.#apply(change);
+    always(equal(rebuilt.#summary(), this.#summary()), 'a shortened journal rebuilds the replica');
     return image;
   }
 

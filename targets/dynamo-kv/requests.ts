@@ -24,13 +24,14 @@ interface Node {
 export function requestsTo(node: Node): Readonly<Record<string, RequestHandler>> {
   const { options, coordinator } = node;
   const write = async (body: JsonObject, content: Pick<Version, 'value' | 'isTombstone'>): Promise<Json> => {
-    const access = accessOf(body, options);
-    const version = await coordinator.write(access, content, seenOf(body, 'context') ?? NOTHING_SEEN);
+    const access = parseAccess(body, options);
+    const version = await coordinator.write(access, content, parseContext(body, 'context') ?? NOTHING_SEEN);
     return { context: { key: access.key, ...seenAfter(NOTHING_SEEN, [version]) } };
   };
   return {
     async read(body) {
-      const [access, after] = [accessOf(body, options), seenOf(body, 'after')];
+      const access = parseAccess(body, options);
+      const after = parseContext(body, 'after');
       const { versions, more } = await coordinator.read(access, after?.seen);
       sometimes(after !== undefined, 'a client reads siblings in pieces');
       return {
@@ -44,7 +45,7 @@ export function requestsTo(node: Node): Readonly<Record<string, RequestHandler>>
       return write(body, { value: body['value'] });
     },
     delete(body) {
-      if (seenOf(body, 'context') === undefined)
+      if (parseContext(body, 'context') === undefined)
         throw malformed('context', 'is missing; read the key first, and send the context from that response');
       return write(body, { value: null, isTombstone: true });
     },
@@ -59,44 +60,49 @@ export function requestsTo(node: Node): Readonly<Record<string, RequestHandler>>
  */
 async function copy({ context, options, replica, hints }: Node, key: string): Promise<Json> {
   const isOwner = replica.ownersOf(key).includes(context.id);
-  const all = joinOf(options)(replica.copy(key), hints.held(key));
+  const held = joinOf(options)(replica.copy(key), hints.held(key));
   await Promise.all([replica.durable(), hints.durable()]);
-  const versions = pieceOf(all);
-  const rest = all.slice(versions.length);
+  const versions = pieceOf(held);
+  const rest = held.slice(versions.length);
   return {
-    versions: isOwner || all.length > 0 ? versions : null,
+    versions: isOwner || held.length > 0 ? versions : null,
     ...(rest.length > 0 && { rest: digestOf(rest) }),
   };
 }
 
 /** Adds or removes a member, if the body names one. The answer does not wait until the keys have moved. */
-async function changeMembers({ context, options, replica }: Node, body: JsonObject): Promise<Json> {
-  const [field, other] = ['add', 'remove'].filter((name) => Object.hasOwn(body, name)) as Partial<string[]>;
-  if (other !== undefined) throw malformed('remove', 'cannot be combined with "add"; send two requests');
-  if (field !== undefined) {
-    const nodes = [context.id, ...context.peers].toSorted(inOrder);
-    const node = nodes.find((name) => name === body[field]);
-    if (node === undefined) throw malformed(field, `must be one of the nodes ${nodes.join(', ')}`);
-    const { intended } = replica;
-    const { nodes: members } = ringOf(context, intended);
-    if (members.includes(node) === (field === 'remove')) {
-      const least = Math.max(options.r, options.w);
-      if (field === 'remove' && members.length <= least)
-        throw new Refusal(`a quorum needs ${least} members; add a node before you remove ${node}`);
-      // The members' rounds do not wait for other nodes. Such a node could add itself while it is cut off, confirm
-      // writes, and drop them as too old when it returns (rounds.ts).
-      if (field === 'add' && members.length > 0 && !members.includes(context.id))
-        throw new Refusal(
-          `${context.id} is no member; ask one of ${members.toSorted(inOrder).join(', ')} to add ${node}`,
-        );
-      replica.decide(toggled(intended, node));
-    }
-  }
+async function changeMembers(node: Node, body: JsonObject): Promise<Json> {
+  const { replica } = node;
+  const adds = Object.hasOwn(body, 'add');
+  const removes = Object.hasOwn(body, 'remove');
+  if (adds && removes) throw malformed('remove', 'cannot be combined with "add"; send two requests');
+  if (adds) decideChange(node, 'add', body['add']);
+  if (removes) decideChange(node, 'remove', body['remove']);
   // The first wait lets decided changes into the view. The second is for what the node has learned meanwhile.
   await replica.durable();
   const answer = membersOf(replica);
   await replica.durable();
   return answer;
+}
+
+function decideChange({ context, options, replica }: Node, change: 'add' | 'remove', name: Json): void {
+  const nodes = [context.id, ...context.peers].toSorted(inOrder);
+  const node = nodes.find((each) => each === name);
+  if (node === undefined) throw malformed(change, `must be one of the nodes ${nodes.join(', ')}`);
+  const { intended } = replica;
+  const { nodes: members } = ringOf(context, intended);
+  const isMadeAlready = members.includes(node) === (change === 'add');
+  if (isMadeAlready) return;
+  const quorum = Math.max(options.r, options.w);
+  if (change === 'remove' && members.length <= quorum)
+    throw new Refusal(`a quorum needs ${quorum} members; add a node before you remove ${node}`);
+  // The members' rounds do not wait for other nodes. Such a node could add itself while it is cut off, confirm writes,
+  // and drop them as too old when it returns (rounds.ts).
+  if (change === 'add' && members.length > 0 && !members.includes(context.id))
+    throw new Refusal(
+      `${context.id} is no member; ask one of ${members.toSorted(inOrder).join(', ')} to add ${node}`,
+    );
+  replica.decide(toggled(intended, node));
 }
 
 /**
@@ -119,23 +125,21 @@ function keyOf({ key = null }: JsonObject): string {
   return canonical(key);
 }
 
-function accessOf(body: JsonObject, { sloppy }: DynamoOptions): Access {
+function parseAccess(body: JsonObject, { sloppy }: DynamoOptions): Access {
   const { strict = !sloppy } = body;
   if (typeof strict !== 'boolean') throw malformed('strict', 'must be true or false');
   return { key: keyOf(body), isStrict: strict };
 }
 
-/**
- * The context in this field, if there is one. A context of another key is refused, because its dots would match
- * versions that the client has not seen.
- */
-function seenOf(body: JsonObject, field: string): Seen | undefined {
-  const [key, { [field]: context = null }] = [keyOf(body), body];
+/** Refuses the context of another key, because its dots would match versions that the client has not seen. */
+function parseContext(body: JsonObject, field: string): Seen | undefined {
+  const expectedKey = keyOf(body);
+  const { [field]: context = null } = body;
   if (context === null) return undefined;
-  const { seen = null, replacedIn = {}, key: own } = isJsonObject(context) ? context : ({} as JsonObject);
+  const { seen = null, replacedIn = {}, key } = isJsonObject(context) ? context : ({} as JsonObject);
   if (!isDots(seen) || !isEras(replacedIn))
     throw malformed(field, 'must be the unchanged context from an earlier response');
-  if (own !== key) throw malformed(field, 'belongs to another key');
+  if (key !== expectedKey) throw malformed(field, 'belongs to another key');
   return { seen, replacedIn };
 }
 

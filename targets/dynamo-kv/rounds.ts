@@ -3,8 +3,8 @@
  * does not own, and fetches what it lacks from the other owners. When all members have done that with the same view,
  * the round ends and the next era begins. Rounds run only while they are needed, and serve two purposes.
  *
- * A change of members is settled by one round. A confirmed write is on `w` nodes, so the round needs no word from up to
- * `w - 1` nodes that have left. That is how a dead node is removed.
+ * One round settles a change of members. A confirmed write is on `w` nodes, so a round can end without up to `w - 1`
+ * nodes that have left. That is how a dead node is removed.
  *
  * Tombstones and replaced dots are forgotten after several rounds. No clock is involved, so no pause or partition can
  * bring a deleted value back. A version of era e is accepted from its coordinator until era e + 1. It leaves the hints
@@ -20,7 +20,6 @@ import type { Peers } from './peers.ts';
 import type { Replica } from './replica.ts';
 import { isSameRound, isSettled, leaversOf, type View } from './view.ts';
 
-/** Time between two messages to each node during a round. */
 const GOSSIP_MS = 250;
 /** Gossip is not repeated: the next message says the same. */
 const ANSWER_MS = 100;
@@ -29,7 +28,6 @@ interface Dependencies {
   readonly context: NodeContext;
   readonly replica: Replica;
   readonly peers: Peers;
-  /** Number of nodes that confirm a write. */
   readonly w: number;
   /** Does this node's part of a round. False if another node did not confirm a transfer. */
   readonly transfer: () => Promise<boolean>;
@@ -61,7 +59,7 @@ export class Rounds {
   }
 
   hear(from: NodeId, { view, isDone }: Gossip): void {
-    if (isDone && isSameRound(view, this.#deps.replica.view)) this.#note(from, view);
+    if (isDone && isSameRound(view, this.#deps.replica.view)) this.#markDone(from, view);
   }
 
   #isNeeded(): boolean {
@@ -85,23 +83,23 @@ export class Rounds {
       await recorded;
       always(isOnDisk(), 'a node reports its part only when that is durable');
       context.failPoint('took-part');
-      this.#note(context.id, view);
+      this.#markDone(context.id, view);
     }
     this.#isTransferring = false;
   }
 
   /** Notes that a node has done its part, and ends the round if it was the last one. */
-  #note(node: NodeId, done: View): void {
+  #markDone(node: NodeId, done: View): void {
     const { replica, w } = this.#deps;
     const { view, ring } = replica;
     this.#done.set(node, done);
-    const missing = (nodes: readonly NodeId[]): number => nodes.filter((one) => !this.#isDone(one)).length;
-    if (ring.nodes.length === 0 || missing(ring.nodes) > 0 || missing(leaversOf(view, ring)) >= w) return;
-    always(
-      ring.nodes.every((member) => this.#done.get(member)?.era === view.era),
-      'a round ends only when every member has done its part in it',
-    );
-    sometimes(missing(leaversOf(view, ring)) > 0, 'a round ends without a node that has left');
+    const isPending = (member: NodeId): boolean => !this.#isDone(member);
+    if (ring.nodes.length === 0 || ring.nodes.some(isPending)) return;
+    const pendingLeavers = leaversOf(view, ring).filter(isPending).length;
+    if (pendingLeavers >= w) return;
+    const areAllInEra = ring.nodes.every((member) => this.#done.get(member)?.era === view.era);
+    always(areAllInEra, 'a round ends only when every member has done its part in it');
+    sometimes(pendingLeavers > 0, 'a round ends without a node that has left');
     replica.learn({ ...view, settled: view.changes, era: view.era + 1 });
   }
 }

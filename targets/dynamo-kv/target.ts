@@ -1,8 +1,4 @@
-/**
- * The store as a target, with sloppy quorums as in the paper: it answers on both sides of a partition, and merges
- * afterwards. It does not claim to be linearizable, because it is not: README.md has a command that
- * shows it.
- */
+/** The store as a target, with sloppy quorums as in the paper: it responds on both sides of a partition. */
 import { progress } from '../../checkers/replication/progress.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import type { Membership } from '../../harness/cluster/membership.ts';
@@ -58,9 +54,9 @@ const tombstoneForgotten: Need = {
 const ANSWER_MS = 500;
 
 /**
- * A node is a member as soon as it is added. A removal is pending until the node may be shut down, and that waits for
- * all members. But the nemesis starts only the members of a view that is not pending. So while an added node is down,
- * the view is not pending, and has all nodes that should be up.
+ * A node is a member as soon as it is added. A removal is pending until all members have finished a round, so it needs
+ * every added node to be up. But the nemesis starts nodes only while no change is pending. So while an added node is
+ * down, the view reports no pending change, and lists all nodes that should be up.
  */
 const membership: Membership = {
   // No leader decides about the members, so the nemesis cannot set two leaders against each other.
@@ -98,16 +94,11 @@ export default defineTarget({
   unrecorded: ['era', 'tookPart'],
   invariants: {
     'no member has missed a round': (statuses) =>
-      Object.values(statuses).every(
-        ({ pending, members, epoch, era }) =>
-          pending === true ||
-          (members as readonly NodeId[]).every(
-            (node) =>
-              !(node in statuses) ||
-              statuses[node]['epoch'] !== epoch ||
-              Number(statuses[node]['tookPart']) >= Number(era) - 1,
-          ),
-      ),
+      Object.values(statuses).every(({ pending, members, epoch, era }) => {
+        const isComparable = (node: NodeId): boolean => node in statuses && statuses[node]['epoch'] === epoch;
+        const isBehind = (node: NodeId): boolean => Number(statuses[node]['tookPart']) < Number(era) - 1;
+        return pending === true || !(members as readonly NodeId[]).filter(isComparable).some(isBehind);
+      }),
   },
   // Two nodes can still take a write, whichever they are.
   mayMiss: (nodes) => Math.min(2, nodes - 2),

@@ -11,7 +11,7 @@ import { firstPiece, inPieces, PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import { has, union, type Dot, type Dots } from './dots.ts';
 import type { DynamoOptions } from './options.ts';
 
-/** Versions up to this size travel without waiting for their turn (peers.ts). */
+/** Versions up to this size are sent at once, and do not wait for other large messages (peers.ts). */
 export const SMALL_BYTES_MAX = 32 * 1024;
 /** The number of eras until every owner has a version or its replacement. rounds.ts explains the count. */
 const ERAS_TO_SPREAD = 4;
@@ -41,42 +41,39 @@ export type Versions = readonly Version[];
 
 export type Join = (a: Versions, b: Versions) => Versions;
 
-/** Keeps all versions that no other one replaces. */
 export const joinSiblings: Join = (a, b) => {
   // Most joins are of equal copies.
   if (a.length === b.length && a.every((version, at) => isSame(version, b[at]))) return a;
-  const all = together(a, b);
+  const all = unionByDot(a, b);
   if (all.length < 2) return all;
   const replaced = union(all.map(({ past }) => past));
   return all.filter(({ dot }) => !has(replaced, dot));
 };
 
 /** Last writer wins: keeps the version with the latest time. Of equal times, the same one wins on every replica. */
-export const joinLatest: Join = (a, b) =>
-  together(a, b)
-    .toSorted((one, other) => other.time - one.time)
-    .slice(0, 1);
+export const joinLatest: Join = (a, b) => {
+  const latestFirst = unionByDot(a, b).toSorted((left, right) => right.time - left.time);
+  return latestFirst.slice(0, 1);
+};
 
 export function joinOf({ lastWriterWins }: DynamoOptions): Join {
   return lastWriterWins ? joinLatest : joinSiblings;
 }
 
 /** The versions of both copies, each once, in the order of their names. */
-function together(a: Versions, b: Versions): Versions {
-  const all = new Map([...b, ...a].map((version) => [nameOf(version), version]));
-  return [...all].toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([, version]) => version);
+function unionByDot(a: Versions, b: Versions): Versions {
+  const byName = new Map([...b, ...a].map((version) => [nameOf(version), version]));
+  return [...byName].toSorted(([left], [right]) => (left < right ? -1 : 1)).map(([, version]) => version);
 }
 
-/** Whether both have the same dot. */
-export function isSame({ dot: one }: Version, { dot: other }: Version): boolean {
-  return one[1] === other[1] && one[0] === other[0];
+export function isSame(a: Version, b: Version): boolean {
+  return a.dot[1] === b.dot[1] && a.dot[0] === b.dot[0];
 }
 
 export function nameOf({ dot: [coordinator, count] }: Version): string {
   return `${coordinator}/${count}`;
 }
 
-/** The versions that are not among the others. */
 export function without(versions: Versions, others: Versions): Versions {
   const names = new Set(others.map(nameOf));
   return versions.filter((version) => !names.has(nameOf(version)));
@@ -91,7 +88,6 @@ export function piecesOf(versions: Versions, pieceBytes = PIECE_BYTES_MAX): Vers
   return inPieces(versions, ({ bytes }) => bytes, pieceBytes);
 }
 
-/** The first versions, as far as they fit into a message. */
 export function pieceOf(versions: Versions, pieceBytes = PIECE_BYTES_MAX): Versions {
   return firstPiece(versions, ({ bytes }) => bytes, pieceBytes).items;
 }

@@ -48,7 +48,6 @@ function countOf(changes: Changes, node: NodeId): number {
   return Object.hasOwn(changes, node) ? changes[node] : 0;
 }
 
-/** The view after this node has joined or left. */
 export function toggled(view: View, node: NodeId): View {
   return { ...view, changes: { ...view.changes, [node]: countOf(view.changes, node) + 1 } };
 }
@@ -57,12 +56,11 @@ export function isSettled({ changes, settled }: View): boolean {
   return equal(changes, settled);
 }
 
-/** Whether both views have the same members and the same era. */
 export function isSameRound(a: View, b: View): boolean {
   return a.era === b.era && equal(a.changes, b.changes);
 }
 
-/** The ring of the members. At first, they are all nodes except the spares. */
+/** The ring of the members. At first these are all nodes except the spares, and each change toggles one node. */
 export function ringOf({ id, peers, spares }: NodeContext, { changes }: View): HashRing {
   const isMember = (node: NodeId): boolean => spares.includes(node) === (countOf(changes, node) % 2 === 1);
   return new HashRing([id, ...peers].filter(isMember));

@@ -2,12 +2,9 @@
  * The Raft group that decides on the members of the ring. Its voters follow the members, so it stays available while
  * members come and go.
  *
- * An operator says which members are wanted. The leader works towards them, one step after another: newcomers learn the
- * log and become voters, a change begins, the data moves, the change ends, and old members stop being voters. Each step
- * follows from replicated state alone. So a new leader continues where its predecessor stopped, and a step that failed
- * is simply taken again.
- *
- * A newcomer that is down never learns the log. It stays wanted, and does not hold up other changes.
+ * An operator says which members are wanted, and the leader takes the steps that README.md lists. Each step follows
+ * from replicated state alone. So a new leader continues where its predecessor stopped, and repeats a step that failed.
+ * A newcomer that is down stays wanted, and does not hold up other changes.
  */
 import { messageOf } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
@@ -28,7 +25,6 @@ import { isSame, Views, type Membership, type View } from './views.ts';
 
 const MEMBERSHIP: Query = { f: 'membership' };
 
-/** All nodes except the spares. */
 export function firstMembers({ id, peers, spares }: NodeContext): NodeId[] {
   return [id, ...peers].filter((node) => !spares.includes(node)).toSorted(inOrder);
 }
@@ -57,10 +53,8 @@ export class Group extends Reconfiguration {
     if (node === undefined)
       throw new Refusal(`expected {"add":node} or {"remove":node}, where node is one of ${nodes.join(', ')}`);
     const change = add === undefined ? 'remove' : 'add';
-    const isWanted = this.#membership.wanted.includes(node);
-    const outcome = await (isWanted === (change === 'add')
-      ? this.read(MEMBERSHIP)
-      : this.propose({ f: 'want', change, node }));
+    const isRecorded = this.#membership.wanted.includes(node) === (change === 'add');
+    const outcome = await (isRecorded ? this.read(MEMBERSHIP) : this.propose({ f: 'want', change, node }));
     if (!outcome.ok) throw new Refusal(outcome.error);
     return outcome.value;
   }
@@ -94,7 +88,7 @@ export class Group extends Reconfiguration {
   }
 
   /** The wanted members that are voters by now. If there are none, the current members stay. */
-  get #ready(): readonly NodeId[] {
+  get #nextMembers(): readonly NodeId[] {
     const { view, wanted } = this.#membership;
     const ready = wanted.filter((node) => this.log.members.voters.includes(node));
     return ready.length === 0 ? view.members : ready;
@@ -104,38 +98,36 @@ export class Group extends Reconfiguration {
     const { view } = this.#membership;
     const { members, next } = view;
     if (next !== null) {
-      if (await this.#store.move(view)) await this.#replace(view, next, null);
-    } else if (!isSame(members, this.#ready)) {
-      await this.#replace(view, members, this.#ready);
+      if (await this.#store.move(view)) await this.#replaceView(view, next, null);
+    } else if (!isSame(members, this.#nextMembers)) {
+      await this.#replaceView(view, members, this.#nextMembers);
     } else {
       await this.#changeVoters();
     }
   }
 
-  #replace({ epoch }: View, members: View['members'], next: View['next']): Promise<Outcome> {
-    always(
-      (next ?? []).every((node) => this.log.members.voters.includes(node)),
-      'only voters become members',
-    );
+  #replaceView({ epoch }: View, members: View['members'], next: View['next']): Promise<Outcome> {
+    const areVoters = (next ?? []).every((node) => this.log.members.voters.includes(node));
+    always(areVoters, 'only voters become members');
     return this.proposeOwn({ f: 'replace', epoch, members, next });
   }
 
   async #changeVoters(): Promise<void> {
     const { wanted } = this.#membership;
     const { replicas } = this.electorate;
-    const unknown = wanted.find((node) => !replicas.includes(node));
-    const learned = this.log.members.learners.find((node) => this.#hasLearned(node));
-    if (unknown !== undefined) await this.changeMembers({ add: unknown, learner: true });
-    else if (this.#gone !== undefined) await this.changeMembers({ remove: this.#gone });
-    else if (learned !== undefined) await this.changeMembers({ add: learned });
+    const newcomer = wanted.find((node) => !replicas.includes(node));
+    const caughtUp = this.log.members.learners.find((node) => this.#hasCaughtUp(node));
+    if (newcomer !== undefined) await this.changeMembers({ add: newcomer, learner: true });
+    else if (this.#formerMember !== undefined) await this.changeMembers({ remove: this.#formerMember });
+    else if (caughtUp !== undefined) await this.changeMembers({ add: caughtUp });
   }
 
-  #hasLearned(learner: NodeId): boolean {
+  #hasCaughtUp(learner: NodeId): boolean {
     return this.progress.get(learner)?.match === this.log.lastIndex;
   }
 
   /** A node that still receives the group's log, although it is neither a member nor wanted. */
-  get #gone(): NodeId | undefined {
+  get #formerMember(): NodeId | undefined {
     const { view, wanted } = this.#membership;
     return this.electorate.replicas.find((node) => !wanted.includes(node) && !view.members.includes(node));
   }
@@ -143,7 +135,7 @@ export class Group extends Reconfiguration {
   /** Whether every change of members is finished and committed, as far as this node knows. */
   get #isSettled(): boolean {
     const { members, next } = this.#membership.view;
-    const isDone = next === null && isSame(members, this.#ready) && this.#gone === undefined;
+    const isDone = next === null && isSame(members, this.#nextMembers) && this.#formerMember === undefined;
     return isDone && this.commitIndex === this.log.lastIndex;
   }
 

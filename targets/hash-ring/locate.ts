@@ -1,6 +1,6 @@
 /**
  * Reads from the nodes' logs when a key changed its owners, for the figures of a failure. Nodes log their views, and
- * not each key, so this file builds the rings again. It tells nothing if the nodes' own rings differ from these.
+ * not each key, so this file builds the rings again. It finds nothing if the nodes use another kind of ring.
  */
 import type { Locator, Move } from '../../checkers/placement/key-moves.ts';
 import type { LogEntry } from '../../harness/history/checker.ts';
@@ -12,7 +12,6 @@ import { isView, type View } from './views.ts';
 
 const RANGE_PERCENT = 10;
 
-/** A change of members, with the times of its steps. */
 interface Change {
   readonly rings: readonly HashRing[];
   readonly begun: number;
@@ -22,14 +21,13 @@ interface Change {
 
 export const locate: Locator = (logs) => {
   const entries = Object.values(logs).flat();
-  /** The earliest entry of this event in each epoch. */
-  const firsts = (name: string): Map<unknown, LogEntry> => {
+  const firstInEachEpoch = (name: string): Map<unknown, LogEntry> => {
     const latestFirst = entries.filter(({ event }) => event === name).sort((a, b) => b.time - a.time);
     return new Map(latestFirst.map((entry) => [entry.epoch, entry]));
   };
-  if (![...firsts('placement').values()].every(isByHashRing)) return undefined;
-  const copies = firsts('moved');
-  const views = [...firsts('view-adopted').values()]
+  if (![...firstInEachEpoch('placement').values()].every(isByHashRing)) return undefined;
+  const copies = firstInEachEpoch('moved');
+  const views = [...firstInEachEpoch('view-adopted').values()]
     .filter((entry): entry is LogEntry & View => isView(entry))
     .sort((a, b) => a.epoch - b.epoch);
   const changes = views.flatMap(({ epoch, members, next, time }, place): Change[] => {

@@ -1,10 +1,9 @@
 /**
- * Lets a nemesis read and change the members of the ring. Each node's report has the length of its Raft log as its
- * epoch, because that log holds little besides changes of members.
+ * Lets a nemesis read and change the members of the ring. The nemesis believes the view with the highest epoch, which
+ * here is the length of the node's Raft log.
  *
- * A change takes a while, and meanwhile the old members still count. So a follower reports the old members, and only
- * the leader reports the change. The nodes are asked one after another, so a follower that is asked later may have a
- * longer log than the leader had. Therefore the report of a leader with a pending change outranks all others.
+ * Only the leader knows whether a change is pending. The nodes are asked one after another, so a follower may report a
+ * longer log than the leader did. A leader with a pending change therefore reports an infinite epoch.
  */
 import type { Membership } from '../../harness/cluster/membership.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
@@ -22,8 +21,8 @@ export const membership: Membership = {
     const epoch = Number(lastIndex);
     if (settled === true) return { members, pending: false, epoch };
     if (role === 'leader') return { members, pending: true, epoch: Infinity };
-    const isLed = role === 'follower' && leader !== null;
-    return isLed ? { members, pending: false, epoch: epoch - 1 } : { members, pending: true, epoch };
+    const hasLeader = role === 'follower' && leader !== null;
+    return hasLeader ? { members, pending: false, epoch: epoch - 1 } : { members, pending: true, epoch };
   },
   request: (cluster, at, { change, node }) => cluster.call(at, 'members', { [change]: node }, REQUEST_MS),
 };

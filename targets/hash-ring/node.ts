@@ -1,7 +1,4 @@
-/**
- * The node program of the hash ring. A node runs two services: the store, which holds its share of the data, and a
- * member of the group that decides on the members. Broken variants replace the store or the ring.
- */
+/** The node program. A node runs the store for its share of the data, and a replica of the Raft group (group.ts). */
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { Replica } from '../abd-register/replica.ts';
 import { ofVoters } from '../raft/members.ts';
@@ -15,24 +12,25 @@ import { Store } from './store.ts';
 
 const PARTS = { Store, Ring: HashRing };
 
-export function ringProgram(parts: Partial<typeof PARTS> = {}): NodeProgram {
-  const { Store: Data, Ring } = { ...PARTS, ...parts };
+export function ringProgram(replaced: Partial<typeof PARTS> = {}): NodeProgram {
+  const parts = { ...PARTS, ...replaced };
   return {
     async start(context) {
       const { limits, raft } = ringOptions(context.options);
       const services = new Services(context);
-      const [own, shared] = [services.contextOf('store'), services.contextOf('group')];
+      const storeContext = services.contextOf('store');
+      const groupContext = services.contextOf('group');
       const members = firstMembers(context);
-      const placement = new Placement(own, { epoch: 0, members, next: null }, Ring);
-      const replica = new Replica(own.disk);
+      const placement = new Placement(storeContext, { epoch: 0, members, next: null }, parts.Ring);
+      const replica = new Replica(storeContext.disk);
       // The three recover in parallel, because a disk can be slow.
       const [storage] = await Promise.all([
-        Storage.open(shared.disk, ofVoters(members)),
+        Storage.open(groupContext.disk, ofVoters(members)),
         placement.recover(),
         replica.recover(),
       ]);
-      const store = new Data(own, replica, placement, limits);
-      const group = new Group({ ...shared, options: raft }, storage, store);
+      const store = new parts.Store(storeContext, replica, placement, limits);
+      const group = new Group({ ...groupContext, options: raft }, storage, store);
       store.start();
       group.start();
       context.clients.serve({ ...services.requestsOf('store'), ...services.requestsOf('group') });

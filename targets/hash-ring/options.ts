@@ -22,6 +22,6 @@ export const DEFAULTS = defaultValues(OPTIONS);
 
 /** Throws a UsageError that names an impossible limit. Raft checks the other options. */
 export function ringOptions(given: JsonObject): { readonly limits: MoveLimits; readonly raft: JsonObject } {
-  const [own, raft] = splitOptions(OPTIONS, given);
-  return { limits: parseOptions('hash-ring', OPTIONS, own), raft };
+  const [limits, raft] = splitOptions(OPTIONS, given);
+  return { limits: parseOptions('hash-ring', OPTIONS, limits), raft };
 }

@@ -57,13 +57,11 @@ export class Placement {
   #follow(): void {
     const { epoch, members, next } = this.#view;
     this.#rings = (next === null ? [members] : [members, next]).map((nodes) => new this.#Ring(nodes));
-    const groups = this.ownersOf('any key');
-    const isOwned = (nodes: readonly NodeId[], owners: readonly NodeId[] = []): boolean =>
-      nodes.filter((node) => owners.includes(node)).length === Math.min(OWNERS, nodes.length);
-    always(
-      isOwned(members, groups[0]) && isOwned(next ?? [], groups.at(1)),
-      'a key has enough owners on both sides of a change',
-    );
+    const [owners, nextOwners = []] = this.ownersOf('any key');
+    const hasEnough = (nodes: readonly NodeId[], chosen: readonly NodeId[]): boolean =>
+      nodes.filter((node) => chosen.includes(node)).length === Math.min(OWNERS, nodes.length);
+    const isCovered = hasEnough(members, owners) && hasEnough(next ?? [], nextOwners);
+    always(isCovered, 'a key has enough owners on both sides of a change');
     logPlacement(this.#context.log, epoch, this.#rings[0]);
   }
 
@@ -72,7 +70,6 @@ export class Placement {
     return this.#rings.map((ring) => ring.ownersOf(key, OWNERS));
   }
 
-  /** Whether the change that is under way gives the key other owners. */
   isMoving(key: string): boolean {
     const [before, after = before] = this.ownersOf(key);
     return !isSame(before, after);
@@ -83,7 +80,6 @@ export class Placement {
     return markOf(this.#state);
   }
 
-  /** Resolves when this view is on disk. */
   durable(): Promise<void> {
     return this.#state.durable();
   }

@@ -2,7 +2,7 @@
  * Registers whose owners change while clients work. They are those of `abd-register`, with three more rules.
  *
  * 1. Every request between nodes carries the sender's view. A node that hears of a newer view adopts it. A node that
- *    gets a request with an older view refuses it and tells its own, and the sender starts this phase again.
+ *    gets a request with an older view refuses it and returns its own view, and the sender starts this phase again.
  * 2. During a change, an operation needs a majority of the key's owners before the change and one of those after it.
  *    So no operation has to wait for the data to move.
  * 3. Data moves by a read of every key whose owners change, because a read stores the newest value at both majorities.
@@ -23,7 +23,6 @@ import { DEFAULTS, type MoveLimits } from './options.ts';
 import type { Placement } from './placement.ts';
 import { isView, type View } from './views.ts';
 
-/** How long an old member may take for a page of its keys. */
 const KEYS_MS = 1000;
 
 /** A key whose owners change, and at most how many bytes its value has. */
@@ -33,10 +32,10 @@ export class Store extends Registers {
   readonly #placement: Placement;
   readonly #limits: MoveLimits;
   #moved = 0;
-  /** The epoch of the last change during which a client wrote here. */
-  #metEpoch = 0;
-  /** Whether too few owners stored the latest value. An owner may be down, so no other owner is spare. */
-  #lacksOwners = false;
+  /** The epoch of the last change of members during which a client wrote here. It is logged once, for the claims. */
+  #lastBusyEpoch = 0;
+  /** Whether too few owners stored the latest value. An owner may then be down, so no other owner may be left out. */
+  #lastStoreFailed = false;
 
   constructor(context: NodeContext, replica: Replica, placement: Placement, limits = DEFAULTS) {
     super(context, replica, (key) => placement.ownersOf(key));
@@ -48,19 +47,13 @@ export class Store extends Registers {
   adopt(view: View): void {
     const { epoch } = this.#placement.view;
     const isNew = this.#placement.adopt(view);
-    always(
-      this.#placement.view.epoch === Math.max(epoch, view.epoch),
-      'a node follows the newest view it knows',
-    );
+    const newestEpoch = Math.max(epoch, view.epoch);
+    always(this.#placement.view.epoch === newestEpoch, 'a node follows the newest view it knows');
     if (!isNew) return;
     const held = this.replica.keys();
-    const dropped = this.replica.retain((key) =>
-      this.#placement.ownersOf(key).some((owners) => owners.includes(this.context.id)),
-    );
-    always(
-      held.filter((key) => this.#owns(key)).length === held.length - dropped,
-      'a node keeps exactly its own keys',
-    );
+    const dropped = this.replica.retain((key) => this.#owns(key));
+    const owned = held.filter((key) => this.#owns(key));
+    always(owned.length === held.length - dropped, 'a node keeps exactly its own keys');
     sometimes(dropped > 0, 'a node drops keys after a change');
     this.context.log.info('view-adopted', { ...view, dropped });
     this.context.failPoint('view-adopted');
@@ -72,8 +65,8 @@ export class Store extends Registers {
 
   override write(key: string, value: Json): Promise<void> {
     const { epoch, next } = this.#placement.view;
-    if (next !== null && epoch !== this.#metEpoch) {
-      this.#metEpoch = epoch;
+    if (next !== null && epoch !== this.#lastBusyEpoch) {
+      this.#lastBusyEpoch = epoch;
       this.context.log.info('move-met', { epoch });
     }
     return super.write(key, value);
@@ -86,7 +79,7 @@ export class Store extends Registers {
       const answers = await super.askOwners(request, isOutdated);
       sometimes(isOutdated() && request.type === 'keep', 'a value is stored again under a newer view');
       if (isOutdated()) continue;
-      if (request.type === 'keep') this.#lacksOwners = answers === undefined;
+      if (request.type === 'keep') this.#lastStoreFailed = answers === undefined;
       always(view.epoch === this.#placement.view.epoch, 'a phase begins and ends under one view');
       const owners = Math.min(OWNERS, Math.max(view.members.length, view.next?.length ?? 0));
       always(answers === undefined || 2 * answers.length > owners, 'a phase has the answers of a majority');
@@ -101,23 +94,18 @@ export class Store extends Registers {
     timeoutMs: number,
   ): Promise<JsonObject | undefined> {
     const { view } = this.#placement;
-    // This leaves values on a bare majority, which a later move must not miss.
-    if (
-      view.next === null &&
-      request['type'] === 'keep' &&
-      rarely('leave out an owner') &&
-      this.#isSpare(node, request)
-    )
-      return undefined;
+    // A search sometimes skips an owner. That leaves the value on a bare majority, which a later move must not miss.
+    const storesValue = view.next === null && request['type'] === 'keep';
+    if (storesValue && rarely('leave out an owner') && this.#mayLeaveOut(node, request)) return undefined;
     const answer = await super.ask(node, { ...request, view }, timeoutMs);
     if (!isView(answer?.['newer'])) return answer;
     this.adopt(answer['newer']);
     return undefined;
   }
 
-  /** Whether the other owners of the request's key are a majority. True of one owner at most. */
-  #isSpare(node: NodeId, { key }: JsonObject): boolean {
-    return !this.#lacksOwners && this.#placement.ownersOf(key as string)[0].at(OWNERS - 1) === node;
+  /** Only the last owner of a key may be left out, so that the other owners are a majority. */
+  #mayLeaveOut(node: NodeId, { key }: JsonObject): boolean {
+    return !this.#lastStoreFailed && this.#placement.ownersOf(key as string)[0].at(OWNERS - 1) === node;
   }
 
   protected override async answer({ view, ...request }: JsonObject): Promise<JsonObject | undefined> {
@@ -126,7 +114,7 @@ export class Store extends Registers {
     const isOutdated = view.epoch < this.#placement.view.epoch;
     const isOnDisk = this.#placement.mark();
     const answer = isOutdated ? { newer: this.#placement.view } : await this.#answerInView(view, request);
-    // An answer promises that this node will refuse older views, so the view must be on disk first.
+    // A response guarantees that this node will refuse older views, so the view must be on disk first.
     await this.#placement.durable();
     always(isOnDisk(), 'a node answers only under a durable view');
     return answer;
@@ -165,25 +153,24 @@ export class Store extends Registers {
     const needed = members.length - minorityOfOwners(members.length);
     const answers = await askUntil(
       members,
-      (member) => this.#keysAt(member),
+      (member) => this.#listKeysAt(member),
       (given) => given.size >= needed,
     );
     if (answers === undefined) return undefined;
     const silent = members.length - answers.size;
-    always(
-      2 * silent < Math.min(OWNERS, members.length),
-      'a majority of the owners of every key lists its keys',
-    );
+    const isMinority = 2 * silent < Math.min(OWNERS, members.length);
+    always(isMinority, 'a majority of the owners of every key lists its keys');
     sometimes(silent > 0, 'keys move without the list of one member');
     const all = [...answers.values()].flatMap(({ keys }) => keys as readonly Moving[]);
     // The owners of a key may hold different values. The map keeps the largest size.
-    return new Map(all.sort(([, one], [, other]) => one - other));
+    return new Map(all.sort(([, a], [, b]) => a - b));
   }
 
-  async #keysAt(member: NodeId): Promise<JsonObject | undefined> {
+  async #listKeysAt(member: NodeId): Promise<JsonObject | undefined> {
     const { view } = this.#placement;
-    // A node that lists its own keys can tell whether the pages have left one out.
-    const own = member === this.context.id ? this.replica.keys().filter((key) => this.#hasNewOwner(key)) : [];
+    // For an assertion: when a node lists its own keys, it can check that the pages omit none.
+    const localKeys = member === this.context.id ? this.replica.keys() : [];
+    const expected = localKeys.filter((key) => this.#hasNewOwner(key));
     let keys: readonly Moving[] = [];
     for (;;) {
       const page = await this.ask(member, { type: 'moving-keys', after: keys.at(-1)?.[0] ?? '' }, KEYS_MS);
@@ -191,15 +178,10 @@ export class Store extends Registers {
       keys = keys.concat(page['keys'] as readonly Moving[]);
       sometimes(page['isLast'] === false, 'a member lists its keys in pages');
       if (page['isLast'] !== true) continue;
-      always(
-        keys.every(([key], at) => at === 0 || key > keys[at - 1][0]),
-        'pages list each key once, in order',
-      );
-      const listed = new Set(keys.map(([key]) => key));
-      always(
-        view !== this.#placement.view || own.every((key) => listed.has(key)),
-        'pages list every key that moves',
-      );
+      const isSorted = keys.every(([key], at) => at === 0 || key > keys[at - 1][0]);
+      always(isSorted, 'pages list each key once, in order');
+      const isComplete = new Set(expected).isSubsetOf(new Map(keys));
+      always(isComplete || view !== this.#placement.view, 'pages list every key that moves');
       return { keys };
     }
   }

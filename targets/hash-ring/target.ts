@@ -1,6 +1,4 @@
-/**
- * The hash ring as a target: registers with three owners each, on five nodes that can join and leave.
- */
+/** The hash ring as a target: registers with three owners each, on five nodes that can join and leave. */
 import { durability } from '../../checkers/durability/checker.ts';
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';

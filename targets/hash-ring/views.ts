@@ -14,7 +14,6 @@ import {
   type StateMachine,
 } from '../lib/replicated-log/state-machine.ts';
 
-/** Which nodes hold the data. */
 export type View = {
   /** Index of the log entry that made this view; 0 for the first. */
   readonly epoch: number;
@@ -23,15 +22,12 @@ export type View = {
   readonly next: readonly NodeId[] | null;
 };
 
-/** The state of the group. */
 export type Membership = {
   readonly view: View;
-  /** The members that the operator wants. */
   readonly wanted: readonly NodeId[];
 };
 
 export type ViewCommand =
-  /** Adds a node to the wanted members, or removes it. */
   | { readonly f: 'want'; readonly change: 'add' | 'remove'; readonly node: NodeId }
   /** Replaces the current view if it has this epoch. The new view's epoch is the index of this log entry. */
   | ({ readonly f: 'replace' } & View);
@@ -40,15 +36,14 @@ function isNodes(value: Json | undefined): value is readonly NodeId[] {
   return Array.isArray(value) && value.length > 0 && value.every((node) => typeof node === 'string');
 }
 
-/** Checks a view that comes from a message or a file. */
 export function isView(value: Json | undefined): value is View {
   if (!isJsonObject(value)) return false;
   const { epoch, members, next } = value;
   return typeof epoch === 'number' && isNodes(members) && (next === null || isNodes(next));
 }
 
-export function isSame(one: readonly NodeId[], other: readonly NodeId[]): boolean {
-  return one.length === other.length && one.every((node) => other.includes(node));
+export function isSame(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+  return a.length === b.length && a.every((node) => b.includes(node));
 }
 
 export class Views implements StateMachine {

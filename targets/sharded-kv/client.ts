@@ -3,7 +3,6 @@
  * serve a shard says so, and adds the latest map that it knows. So a client needs no other source: it starts by
  * assuming that the first group has all keys, and the answers correct it.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { ClientContext, ClientFactory } from '../../harness/client/client.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { withLargeValues } from '../lib/large-values.ts';
@@ -43,7 +42,7 @@ class ShardSearch implements Requests {
   }
 
   #leaderOf(group: string): LeaderSearch {
-    return getOrInsert(this.#leaders, group, () => new LeaderSearch(this.#context));
+    return this.#leaders.getOrInsertComputed(group, () => new LeaderSearch(this.#context));
   }
 }
 

@@ -37,7 +37,6 @@ export class ConfigurationGroup extends Reconfiguration {
     };
   }
 
-  /** Begins an epoch with the move that an operator asks for. */
   private move(body: JsonObject): Promise<Outcome> {
     this.requireLeadership();
     const move = this.moveOf(body);
@@ -94,9 +93,9 @@ export class ConfigurationGroup extends Reconfiguration {
   protected override leaderTicked(): void {
     super.leaderTicked();
     const { rotateMs } = this.context.sharding;
-    const restedMs = this.context.clock.monotonic() - this.movedAt;
+    const idleMs = this.context.clock.monotonic() - this.movedAt;
     if (!this.isSettled()) this.announce();
-    else if (rotateMs > 0 && restedMs >= rotateMs) void this.rotate();
+    else if (rotateMs > 0 && idleMs >= rotateMs) void this.rotate();
   }
 
   /** Each group passes half of its shards on to the next group, so that many operations meet a move. */
@@ -104,8 +103,8 @@ export class ConfigurationGroup extends Reconfiguration {
     const { epoch, shards } = this.decided.configuration;
     const { random, groups } = this.context;
     const moves = groups.flatMap((name, at): Move[] => {
-      const own = shards.flatMap(({ group }, shard) => (group === name ? [shard] : []));
-      const leaving = random.shuffle(own).slice(0, Math.ceil(own.length / 2));
+      const owned = shards.flatMap(({ group }, shard) => (group === name ? [shard] : []));
+      const leaving = random.shuffle(owned).slice(0, Math.ceil(owned.length / 2));
       return leaving.map((shard) => ({ shard, to: groups[(at + 1) % groups.length] }));
     });
     this.movedAt = this.context.clock.monotonic();
@@ -127,11 +126,11 @@ export class ConfigurationGroup extends Reconfiguration {
   private get membership(): JsonObject | null {
     const { exchange, groups } = this.context;
     const { members, membersIndex } = this.log;
-    const isOpen = membersIndex > this.commitIndex || members.outgoing.length > 0;
-    const own = { change: membersIndex, nodes: members.voters };
-    const roster = isOpen || this.role === 'leader' ? own : exchange.roster;
+    const isUnfinished = membersIndex > this.commitIndex || members.outgoing.length > 0;
+    const fromLog = { change: membersIndex, nodes: members.voters };
+    const roster = isUnfinished || this.role === 'leader' ? fromLog : exchange.roster;
     if (roster === undefined) return null;
-    const pending = isOpen || !exchange.haveAdopted(roster.change, groups);
+    const pending = isUnfinished || !exchange.haveAdopted(roster.change, groups);
     return { members: roster.nodes, pending, epoch: roster.change };
   }
 }

@@ -1,7 +1,4 @@
-/**
- * The state of the configuration group: the owner of each shard. It also numbers the sessions of clients, which are
- * then valid in all groups.
- */
+/** The state of the configuration group: the owner of each shard. It also numbers the sessions for all groups. */
 import {
   NOTHING,
   type Command,

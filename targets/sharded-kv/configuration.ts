@@ -1,7 +1,4 @@
-/**
- * Which group owns which shard. A configuration is numbered by its epoch, and each new one moves some shards. Nodes and
- * clients derive the shard of a key in the same way, so a configuration is all that a client needs to find a key.
- */
+/** Which group owns which shard. A configuration is all that a client needs to find the group of a key. */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import { crc32OfValue } from '../lib/storage/checksum.ts';
 
@@ -19,13 +16,11 @@ export function groupNames(groups: number): string[] {
   return Array.from({ length: groups }, (_, index) => `group-${index + 1}`);
 }
 
-/** Deals the shards to the groups in turn. */
 export function firstConfiguration(shards: number, groups: readonly string[]): Configuration {
   const owned = (shard: number): Ownership => ({ group: groups[shard % groups.length], since: 1 });
   return { epoch: 1, shards: Array.from({ length: shards }, (_, shard) => owned(shard)) };
 }
 
-/** The configuration of the next epoch. */
 export function moved({ epoch, shards }: Configuration, moves: readonly Move[]): Configuration {
   const next = epoch + 1;
   const ownerOf = (shard: number): string | undefined => moves.find((move) => move.shard === shard)?.to;

@@ -88,7 +88,6 @@ export class Exchange {
     this.#listeners.push(listener);
   }
 
-  /** Sends a notice to all nodes, this one included. */
   tell(notice: Notice): void {
     for (const node of [this.#context.id, ...this.#context.peers]) this.send(node, notice);
   }

@@ -21,8 +21,7 @@ export interface GroupContext extends NodeContext {
 
 export abstract class Group extends Reconfiguration {
   declare protected readonly context: GroupContext;
-  /** Commands of this leader that are not committed yet. */
-  private readonly ordered = new Set<string>();
+  private readonly pendingCommands = new Set<string>();
 
   /** The epoch that this replica has reached, and the shards that it still awaits. */
   protected abstract get moves(): Pick<GroupState, 'epoch' | 'awaits' | 'arrived'>;
@@ -34,10 +33,9 @@ export abstract class Group extends Reconfiguration {
     });
   }
 
-  /** Called for each notice while this replica is the leader. */
   protected heard(_from: NodeId, notice: Notice): void {
     if (notice.type !== 'configuration') return;
-    this.follow();
+    this.followRoster();
     this.report();
   }
 
@@ -50,10 +48,11 @@ export abstract class Group extends Reconfiguration {
   }
 
   /** Takes the next step towards the members of the roster, unless one is under way. */
-  private follow(): void {
+  private followRoster(): void {
     const { roster } = this.context.exchange;
     const change = roster && this.nextChange(roster);
-    if (change !== undefined && this.mayChangeMembers()) void this.attempt(() => this.changeMembers(change));
+    if (change !== undefined && this.mayChangeMembers())
+      void this.ignoreFailure(() => this.changeMembers(change));
   }
 
   /** Nodes join before others leave, so that the group never has fewer members than necessary. */
@@ -66,14 +65,14 @@ export abstract class Group extends Reconfiguration {
   }
 
   /** Proposes one of the group's internal commands, unless the same one is already pending. */
-  protected order(name: string, command: Command): void {
-    if (this.ordered.has(name) && !rarely('order a step twice')) return;
-    this.ordered.add(name);
-    void this.attempt(() => this.proposeOwn(command)).then(() => this.ordered.delete(name));
+  protected proposeOnce(name: string, command: Command): void {
+    if (this.pendingCommands.has(name) && !rarely('order a step twice')) return;
+    this.pendingCommands.add(name);
+    void this.ignoreFailure(() => this.proposeOwn(command)).then(() => this.pendingCommands.delete(name));
   }
 
   /** A step that fails is taken again later: notices are repeated until all groups are done. */
-  private async attempt(step: () => Promise<unknown>): Promise<void> {
+  private async ignoreFailure(step: () => Promise<unknown>): Promise<void> {
     try {
       await step();
     } catch {

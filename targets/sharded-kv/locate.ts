@@ -1,12 +1,8 @@
-/**
- * Reads from the nodes' logs when the shard of a key moved, for the figures of a failure. Only leaders log the steps of
- * a move (shard-group.ts), so a step can be missing after an election.
- */
+/** Reads the moves of a key's shard from the logs. Only leaders log them, so an election can hide a step. */
 import type { Locator, Move } from '../../checkers/placement/key-moves.ts';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import { shardOf } from './configuration.ts';
 
-/** The steps of a move, by their events. */
 const STEPS = new Map([
   ['shard-given-up', 'gives up the shard'],
   ['shard-sent', 'sends the shard'],

@@ -31,7 +31,7 @@ interface Answered {
   readonly completion: Operation;
 }
 
-interface Flaw {
+interface Violation {
   /** Completes "Move on n1 returned …". */
   readonly returned: string;
   readonly rule: string;
@@ -51,7 +51,7 @@ function ownerWords(owner: Ownership | undefined): string {
 }
 
 /** What is wrong with an answer, given those that came before it; undefined if nothing is. */
-function flawOf(call: Answered, earlier: readonly Answered[]): Flaw | undefined {
+function findViolation(call: Answered, earlier: readonly Answered[]): Violation | undefined {
   const { value } = call.completion;
   if (!isConfiguration(value)) {
     const rule = 'A shard configuration must contain an epoch (its version) and the owner of each shard.';
@@ -91,7 +91,7 @@ function flawOf(call: Answered, earlier: readonly Answered[]): Flaw | undefined 
 }
 
 /** Whole configurations are too long to compare by eye, so this names the first shard that differs. */
-function differenceOf(first: Configuration, second: Configuration): Pick<Flaw, 'expected' | 'got'> {
+function differenceOf(first: Configuration, second: Configuration): Pick<Violation, 'expected' | 'got'> {
   const shard = first.shards.findIndex((owner, at) => !equal(owner, second.shards.at(at) ?? null));
   if (shard === -1) return { expected: show(first), got: show(second) };
   return {
@@ -106,7 +106,7 @@ function labelOf({ invoke, completion: { value } }: Answered): string {
   return `${asked} → ${isConfiguration(value) ? `epoch ${value.epoch}` : show(value)}`;
 }
 
-function problemOf(call: Answered, { returned, rule, other, ...mismatch }: Flaw): Problem {
+function problemOf(call: Answered, { returned, rule, other, ...mismatch }: Violation): Problem {
   const title = 'Wrong configuration';
   const calls = other === undefined ? [call] : [other, call];
   return {
@@ -118,7 +118,7 @@ function problemOf(call: Answered, { returned, rule, other, ...mismatch }: Flaw)
     figures: [
       labelledCalls(
         'Shard configuration requests and their responses',
-        ...calls.map((one) => [one, labelOf(one)] as const),
+        ...calls.map((each) => [each, labelOf(each)] as const),
       ),
     ],
   };
@@ -128,17 +128,17 @@ function problemOf(call: Answered, { returned, rule, other, ...mismatch }: Flaw)
 export const configurations: Checker = {
   name: 'configurations',
   check(history) {
-    const all = pairCalls(history).flatMap(({ invoke, completion }) =>
+    const answered = pairCalls(history).flatMap(({ invoke, completion }) =>
       Object.hasOwn(OPERATIONS, invoke.f) && completion?.type === 'ok' ? { invoke, completion } : [],
     );
     // Of two answers that contradict each other, the later one completes the violation.
-    all.sort((a, b) => a.completion.index - b.completion.index);
-    const problems = all.flatMap((call, place) => {
-      const flaw = flawOf(call, all.slice(0, place));
-      return flaw === undefined ? [] : problemOf(call, flaw);
+    answered.sort((a, b) => a.completion.index - b.completion.index);
+    const problems = answered.flatMap((call, place) => {
+      const violation = findViolation(call, answered.slice(0, place));
+      return violation === undefined ? [] : problemOf(call, violation);
     });
-    const summary = `${plural(all.length, 'configuration')}, ${problems.length} wrong.`;
-    return examinedBy(WORDS, history, all.length, { valid: problems.length === 0, summary, problems });
+    const summary = `${plural(answered.length, 'configuration')}, ${problems.length} wrong.`;
+    return examinedBy(WORDS, history, answered.length, { valid: problems.length === 0, summary, problems });
   },
 };
 

@@ -1,7 +1,4 @@
-/**
- * The node program: a replica of the configuration group and of each group that holds shards, as services on one node.
- * Clients name the group that they ask about a key.
- */
+/** The node program: a replica of the configuration group, and one of each group that holds shards. */
 import type { JsonObject } from '../../harness/base/json.ts';
 import {
   Refusal,
@@ -19,7 +16,6 @@ import type { GroupContext } from './group.ts';
 import { shardedOptions } from './options.ts';
 import { KEY_REQUESTS, ShardGroup } from './shard-group.ts';
 
-/** Broken variants have a class of their own for the groups that hold shards. */
 export function shardedProgram(DataGroup: RaftNodeClass): NodeProgram {
   return {
     async start(context) {
@@ -28,9 +24,16 @@ export function shardedProgram(DataGroup: RaftNodeClass): NodeProgram {
       const exchange = new Exchange(services.contextOf('exchange'));
       const groups = groupNames(sharding.groups);
       const run = async (Replica: RaftNodeClass, group: string): Promise<RunningNode> => {
-        const own = services.contextOf(group);
-        const all: GroupContext = { ...own, options: sharding.raft, group, groups, exchange, sharding };
-        return raftProgram(Replica).start(all);
+        const service = services.contextOf(group);
+        const groupContext: GroupContext = {
+          ...service,
+          options: sharding.raft,
+          group,
+          groups,
+          exchange,
+          sharding,
+        };
+        return raftProgram(Replica).start(groupContext);
       };
       const configuration = await run(ConfigurationGroup, CONFIGURATION);
       const holders = await Promise.all(groups.map((group) => run(DataGroup, group)));

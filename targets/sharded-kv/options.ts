@@ -19,7 +19,6 @@ const OPTIONS = {
   rotateMs: option(natural, 0),
   /** The most keys in one piece of a shard that moves. The bytes of a piece are limited too. */
   maxPiece: option(count, 65_536),
-  /** Options of each Raft group. */
   raft: option<JsonObject>(raftOptions, {}),
 };
 

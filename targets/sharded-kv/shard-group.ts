@@ -15,21 +15,20 @@ import { Group } from './group.ts';
 import { pieceOf } from './shard.ts';
 import { MOVED, ShardMachine, type GroupCommand } from './shard-machine.ts';
 
-/** The requests of clients that are about one key. */
 export const KEY_REQUESTS = ['read', 'contains', 'write', 'delete', 'cas', 'append', 'add', 'remove'];
 
 export class ShardGroup extends Group {
   /** Set by `createMachine`, which runs before field initializers. `declare` keeps it from being overwritten. */
-  declare protected machineOfShards: ShardMachine;
-  /** The last epoch in which a client asked this replica for a shard that moves. */
-  #metEpoch = 0;
+  declare protected shardMachine: ShardMachine;
+  /** The last epoch in which this replica logged a request for a moving shard. */
+  #lastLoggedEpoch = 0;
   readonly #repeats = new Repeats(this.context.clock);
 
   protected override createMachine(): StateMachine {
     const { group, groups, sharding } = this.context;
     const first = firstConfiguration(sharding.shards, groups);
-    this.machineOfShards = this.createShards(group, first, this.options);
-    return this.machineOfShards;
+    this.shardMachine = this.createShards(group, first, this.options);
+    return this.shardMachine;
   }
 
   protected createShards(...given: ConstructorParameters<typeof ShardMachine>): ShardMachine {
@@ -37,8 +36,8 @@ export class ShardGroup extends Group {
   }
 
   protected override get moves(): Pick<GroupState, 'epoch' | 'awaits' | 'arrived'> {
-    const { configuration, awaited } = this.machineOfShards;
-    const arrived = awaited.map((shard) => this.machineOfShards.arrived(shard));
+    const { configuration, awaited } = this.shardMachine;
+    const arrived = awaited.map((shard) => this.shardMachine.arrived(shard));
     return { epoch: configuration.epoch, awaits: awaited, arrived };
   }
 
@@ -54,12 +53,12 @@ export class ShardGroup extends Group {
         'bad-request: the body must have a "key", and the "epoch" of the configuration as a number',
       );
     this.requireLeadership();
-    const shards = this.machineOfShards;
+    const shards = this.shardMachine;
     const shard = shardOf(key, shards.configuration.shards.length);
-    const isHere = shards.serves(shard, epoch) || rarely('leave the check of the owner to the log');
-    if (!isHere) this.#noteMove(shard);
+    const mayServe = shards.serves(shard, epoch) || rarely('leave the check of the owner to the log');
+    if (!mayServe) this.#logRequestDuringMove(shard);
     // The state machine checks again. This early check only saves log entries while clients wait for a shard.
-    const outcome: Json = isHere
+    const outcome: Json = mayServe
       ? await storeHandlers({
           propose: (command) => this.propose({ ...command, epoch }),
           read: (query) => this.read({ ...query, epoch }),
@@ -70,10 +69,10 @@ export class ShardGroup extends Group {
   }
 
   /** Logs, once per epoch, that a client asked for a shard that this group gives up or awaits. */
-  #noteMove(shard: number): void {
-    const { configuration, frozen, awaited } = this.machineOfShards;
-    if (configuration.epoch === this.#metEpoch || ![...frozen, ...awaited].includes(shard)) return;
-    this.#metEpoch = configuration.epoch;
+  #logRequestDuringMove(shard: number): void {
+    const { configuration, frozen, awaited } = this.shardMachine;
+    if (configuration.epoch === this.#lastLoggedEpoch || ![...frozen, ...awaited].includes(shard)) return;
+    this.#lastLoggedEpoch = configuration.epoch;
     this.context.log.info('move-met', { epoch: configuration.epoch });
   }
 
@@ -82,15 +81,13 @@ export class ShardGroup extends Group {
     const { epoch } = this.moves;
     if (notice.type === 'configuration' && notice.configuration.epoch === epoch + 1) {
       const { configuration } = notice;
-      this.order(`epoch ${configuration.epoch}`, { f: 'reconfigure', configuration });
+      this.proposeOnce(`epoch ${configuration.epoch}`, { f: 'reconfigure', configuration });
     }
     if (notice.type === 'state') this.supply(from, notice);
-    if (notice.type === 'shard' && this.machineOfShards.needs(notice.epoch, notice.shard, notice.offset)) {
+    if (notice.type === 'shard' && this.shardMachine.needs(notice.epoch, notice.shard, notice.offset)) {
       const { type: _, ...piece } = notice;
-      this.order(`shard ${piece.shard} from ${piece.offset ?? 0} in epoch ${epoch}`, {
-        f: 'install',
-        ...piece,
-      });
+      const name = `shard ${piece.shard} from ${piece.offset ?? 0} in epoch ${epoch}`;
+      this.proposeOnce(name, { f: 'install', ...piece });
     }
   }
 
@@ -101,16 +98,14 @@ export class ShardGroup extends Group {
   }
 
   protected sendShard(leader: NodeId, epoch: number, shard: number, offset = 0): void {
-    const content = this.machineOfShards.contentOf(shard);
+    const content = this.shardMachine.contentOf(shard);
     if (content === undefined) return;
-    const { configuration } = this.machineOfShards;
-    always(
-      configuration.epoch === epoch && configuration.shards[shard].since === epoch,
-      'a shard is sent only in the epoch of its move',
-    );
+    const { epoch: current, shards } = this.shardMachine.configuration;
+    const isMoving = current === epoch && shards[shard].since === epoch;
+    always(isMoving, 'a shard is sent only in the epoch of its move');
     const piece = pieceOf(content, offset, this.context.sharding.maxPiece);
-    if (!this.#repeats.allows(`${shard} from ${offset} in ${epoch} to ${leader}`, piece.content.values))
-      return;
+    const name = `${shard} from ${offset} in ${epoch} to ${leader}`;
+    if (!this.#repeats.allows(name, piece.content.values)) return;
     this.context.log.debug('shard-sent', { epoch, shard });
     this.context.exchange.send(leader, { type: 'shard', epoch, shard, ...piece });
   }
@@ -118,23 +113,24 @@ export class ShardGroup extends Group {
   protected override entryApplied(index: number, outcome: Outcome): void {
     super.entryApplied(index, outcome);
     const command = this.log.entryAt(index).command as GroupCommand | null;
-    const f = command?.f;
-    if (this.role !== 'leader' || (f !== 'reconfigure' && f !== 'install')) return;
-    const { configuration, frozen } = this.machineOfShards;
-    const { epoch, shards } = configuration;
-    const { log } = this.context;
-    if (command?.f === 'install' && command.more !== true)
-      log.info('moved', { epoch: command.epoch, shard: command.shard, shards: 1 });
-    if (f === 'reconfigure')
+    if (this.role !== 'leader') return;
+    const { log, failPoint, exchange } = this.context;
+    if (command?.f === 'install') {
+      if (command.more !== true) log.info('moved', { epoch: command.epoch, shard: command.shard, shards: 1 });
+      failPoint('shard-installed');
+      this.report();
+    } else if (command?.f === 'reconfigure') {
+      const { configuration, frozen } = this.shardMachine;
+      const { epoch, shards } = configuration;
       for (const shard of frozen) log.debug('shard-given-up', { epoch, shard, of: shards.length });
-    this.context.failPoint(f === 'install' ? 'shard-installed' : 'epoch-entered');
-    this.report();
-    // Groups that entered this epoch earlier are already waiting for their shards.
-    if (f === 'reconfigure')
-      for (const state of this.context.exchange.states.values()) this.supply(state.leader, state);
+      failPoint('epoch-entered');
+      this.report();
+      // Groups that entered this epoch earlier are already waiting for their shards.
+      for (const state of exchange.states.values()) this.supply(state.leader, state);
+    }
   }
 
   override status(): ReturnType<Group['status']> {
-    return Object.assign(super.status(), { moved: this.machineOfShards.totals });
+    return Object.assign(super.status(), { moved: this.shardMachine.totals });
   }
 }

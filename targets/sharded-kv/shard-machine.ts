@@ -89,8 +89,8 @@ export class ShardMachine implements StateMachine {
   }
 
   read(query: Query): Outcome {
-    const { epoch, ...own } = query as GroupQuery;
-    return this.#shardFor(own, epoch)?.query(own) ?? NOT_HERE;
+    const { epoch, ...storeQuery } = query as GroupQuery;
+    return this.#shardFor(storeQuery, epoch)?.query(storeQuery) ?? NOT_HERE;
   }
 
   /** Commands were validated when they arrived from clients. */
@@ -99,42 +99,35 @@ export class ShardMachine implements StateMachine {
     const command = given as GroupCommand;
     if (command.f === 'reconfigure') return this.#reconfigure(command.configuration);
     if (command.f === 'install') return this.#install(command);
-    const { epoch, ...own } = command;
-    return this.#shardFor(own, epoch)?.update(own) ?? NOT_HERE;
+    const { epoch, ...storeCommand } = command;
+    return this.#shardFor(storeCommand, epoch)?.update(storeCommand) ?? NOT_HERE;
   }
 
   #shardFor({ key }: ShardCommand | StoreQuery, epoch: number): Shard | undefined {
     const shard = shardOf(key, this.#configuration.shards.length);
     const served = this.serves(shard, epoch) ? this.#shards.get(shard) : undefined;
     sometimes(served === undefined, 'a request meets a move in the log');
-    always(
-      served === undefined || this.#configuration.shards[shard].group === this.#group,
-      'only its owner serves a shard',
-    );
+    const isOwner = this.#configuration.shards[shard].group === this.#group;
+    always(served === undefined || isOwner, 'only its owner serves a shard');
     return served;
   }
 
   /** Takes the epochs one by one, so that no move is left out. */
   #reconfigure(next: Configuration): Outcome {
     if (next.epoch !== this.#configuration.epoch + 1) return NOTHING;
-    always(
-      this.awaited.length + this.#arriving.size === 0,
-      'an epoch ends only when its shards have arrived',
-    );
+    const isComplete = this.awaited.length === 0 && this.#arriving.size === 0;
+    always(isComplete, 'an epoch ends only when its shards have arrived');
     for (const shard of this.frozen) this.#shards.delete(shard);
-    const before = this.#configuration;
+    const before = this.#configuration.shards;
     this.#configuration = next;
-    always(
-      before.shards.every(({ group }, shard) => (group === this.#group) === this.#shards.has(shard)),
-      'a group enters an epoch with exactly the shards that it owned in the last one',
+    const holdsOwned = before.every(
+      ({ group }, shard) => (group === this.#group) === this.#shards.has(shard),
     );
-    always(
-      next.shards.every(
-        ({ group, since }, shard) =>
-          since === (group === before.shards[shard].group ? before.shards[shard].since : next.epoch),
-      ),
-      'a shard has the epoch of its last move',
-    );
+    always(holdsOwned, 'a group enters an epoch with exactly the shards that it owned in the last one');
+    for (const [shard, { group, since }] of next.shards.entries()) {
+      const movedIn = group === before[shard].group ? before[shard].since : next.epoch;
+      always(since === movedIn, 'a shard has the epoch of its last move');
+    }
     this.#totals = {};
     for (const shard of this.frozen) this.#noteTotals(shard);
     return NOTHING;
@@ -146,7 +139,7 @@ export class ShardMachine implements StateMachine {
       this.#totals = { ...this.#totals, [`${shard} in epoch ${this.#configuration.epoch}`]: totals };
   }
 
-  /** Whether this is the next piece of an awaited shard, and no late or repeated one. */
+  /** Whether this is the next piece of an awaited shard, and not a late or repeated one. */
   needs(epoch: number, shard: number, offset = 0): boolean {
     return (
       epoch === this.#configuration.epoch && this.awaited.includes(shard) && offset === this.arrived(shard)
@@ -158,10 +151,8 @@ export class ShardMachine implements StateMachine {
     sometimes(!isNeeded, 'a late or repeated piece is in the log');
     if (!isNeeded) return NOTHING;
     const { group, since } = this.#configuration.shards[shard];
-    always(
-      group === this.#group && since === epoch && !this.#shards.has(shard),
-      'a shard is installed once, in the epoch of its move',
-    );
+    const isDue = group === this.#group && since === epoch && !this.#shards.has(shard);
+    always(isDue, 'a shard is installed once, in the epoch of its move');
     sometimes(more === true, 'a shard moves in pieces');
     const values = [...(this.#arriving.get(shard) ?? []), ...content.values];
     this.#arriving.delete(shard);
@@ -179,7 +170,7 @@ export class ShardMachine implements StateMachine {
     const shards = [...this.#shards].sort(([a], [b]) => a - b);
     return JSON.stringify({
       configuration: this.#configuration,
-      shards: shards.map(([shard, own]) => [shard, own.save()]),
+      shards: shards.map(([shard, held]) => [shard, held.save()]),
       arriving: [...this.#arriving],
     });
   }

@@ -16,10 +16,8 @@ import { answeredBefore, fingerprintOf, type LastCommand } from '../lib/replicat
 import { NOTHING, type Outcome } from '../lib/replicated-log/state-machine.ts';
 import { Store } from '../lib/replicated-log/store.ts';
 
-/** A command that changes a key. */
 export type ShardCommand = Exclude<StoreCommand, { readonly f: 'open-session' }>;
 
-/** A shard as it is stored and moved. */
 export type ShardContent = {
   readonly values: readonly (readonly [string, Json])[];
   readonly sessions: readonly (readonly [number, LastCommand])[];
@@ -33,10 +31,7 @@ export function isShardContent(value: Json | undefined): value is ShardContent {
   return Array.isArray(values) && Array.isArray(sessions) && typeof forgotten === 'number';
 }
 
-/**
- * A part of a shard on its way to another group. A large shard does not fit into a message or a log entry. Its pieces
- * have successive values, and the last one has the sessions.
- */
+/** A part of a moving shard. A whole shard may not fit into a message. Only the last piece has the sessions. */
 export type ShardPiece = {
   readonly content: ShardContent;
   /** The number of values in earlier pieces; absent in the first piece. */
@@ -85,16 +80,14 @@ export class Shard {
     this.#saved = undefined;
     const { once } = command;
     if (once === null) return this.#store.update(command);
-    const fresh = once.session > this.#forgotten ? FRESH : undefined;
-    const fingerprint = fingerprintOf(command);
-    const before = answeredBefore(this.#sessions.get(once.session) ?? fresh, once.sequence, fingerprint);
     const last = this.#sessions.get(once.session);
-    sometimes(before !== undefined && before === last?.outcome, 'a shard recognises a repeated command');
-    if (before !== undefined) return before;
-    always(
-      once.session > this.#forgotten && once.sequence > (last?.sequence ?? 0),
-      'a shard applies a command only in a live session, and under a new number',
-    );
+    const isLive = once.session > this.#forgotten;
+    const fingerprint = fingerprintOf(command);
+    const earlier = answeredBefore(last ?? (isLive ? FRESH : undefined), once.sequence, fingerprint);
+    sometimes(earlier !== undefined && earlier === last?.outcome, 'a shard recognises a repeated command');
+    if (earlier !== undefined) return earlier;
+    const isNew = once.sequence > (last?.sequence ?? 0);
+    always(isLive && isNew, 'a shard applies a command only in a live session, and under a new number');
     const outcome = this.#store.update(command);
     this.#remember(once.session, { sequence: once.sequence, outcome, fingerprint });
     return outcome;
@@ -110,7 +103,7 @@ export class Shard {
     always(this.#forgotten > before, 'a shard forgets sessions in ascending order');
   }
 
-  /** Figures that a move must not change. They do not come from `save`, which may be what is wrong. */
+  /** Numbers that a move must not change. They do not come from `save`, so that they can reveal a bug in `save`. */
   get totals(): string {
     let commands = 0;
     for (const { sequence } of this.#sessions.values()) commands += sequence;

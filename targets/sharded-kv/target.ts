@@ -1,6 +1,4 @@
-/**
- * The sharded store as a target: three groups of Raft replicas, shards that move all the time, and broken variants.
- */
+/** The sharded store as a target: three Raft groups, shards that move all the time, and broken variants. */
 import { agreement } from '../../checkers/replication/agreement.ts';
 import { electionSafety } from '../../checkers/replication/election-safety.ts';
 import { interruption } from '../../checkers/replication/interruption.ts';
@@ -25,8 +23,8 @@ import { membership } from './membership.ts';
 import { moves } from './moves.ts';
 import { DEFAULTS } from './options.ts';
 
-/** Keys of one shard, so that the large values make it larger than a message. */
-const crowded = Array.from({ length: 400 }, (_, index) => `large ${index}`).filter(
+/** With large values under these keys, their shard is larger than a message. */
+const keysOfOneShard = Array.from({ length: 400 }, (_, index) => `large ${index}`).filter(
   (key) => shardOf(key, DEFAULTS.shards) === 0,
 );
 
@@ -75,12 +73,17 @@ export default defineTarget({
   },
   client,
   membership,
-  workloads: [kv, append, set, deletes, largeValuesUnder((index) => crowded[index], 'raft.'), moves].map(
-    (workload) => ({
-      ...workload,
-      checkers: workload.checkers.map((checker) => withKeyLives(checker, locate)),
-    }),
-  ),
+  workloads: [
+    kv,
+    append,
+    set,
+    deletes,
+    largeValuesUnder((index) => keysOfOneShard[index], 'raft.'),
+    moves,
+  ].map((workload) => ({
+    ...workload,
+    checkers: workload.checkers.map((checker) => withKeyLives(checker, locate)),
+  })),
   checkers: [electionSafety, agreement, progress, interruption],
   claims: [
     safe('linearizable, also while shards move', 'linearizable', dataMoved('run longer, or raise --rate')),

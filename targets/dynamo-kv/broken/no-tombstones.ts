@@ -1,7 +1,7 @@
 /**
  * Wrong on purpose: a replica removes a deleted value, and keeps no tombstone.
  *
- * An owner that missed the delete still has the value. The others take it for a write that they have missed.
+ * An owner that missed the delete still has the value. The others treat it as a write that they have missed.
  */
 import { dynamoProgram } from '../program.ts';
 import { Replica } from '../replica.ts';

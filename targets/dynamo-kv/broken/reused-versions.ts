@@ -2,7 +2,7 @@
  * Wrong on purpose: a coordinator keeps its counts of versions in memory, and makes versions under the same name after
  * a restart.
  *
- * Then two writes have one name. Replicas that know the first take the second for a copy of it, confirm it, and do not
+ * Then two writes have one name. Replicas that know the first treat the second as a copy of it, confirm it, and do not
  * store it.
  */
 import { Coordinator } from '../coordinator.ts';

@@ -1,5 +1,5 @@
 /**
- * Wrong on purpose: copy, switch, delete. To save time, a group sends its shard when it hears of the new epoch, and
+ * Wrong on purpose: a shard is not frozen before it is copied. A group sends it when it hears of the new epoch, and
  * serves it until it enters that epoch itself. The new owner never gets the writes in between.
  */
 import type { NodeId } from '../../../harness/node/program.ts';
