@@ -4,7 +4,7 @@
  *
  * A service records its effect and the event that follows from it together, and repeats the event until the next
  * service has recorded its own. So in each saga some service always knows what comes next, and no service has to notice
- * that another one has crashed. The price: a saga waits for a dead service, and cannot go back before it returns.
+ * that another one has crashed. The cost is that a saga waits until a dead service returns.
  */
 import { isTransaction, transactionsOf, type Transaction } from '../../checkers/commit/saga/plan.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
@@ -31,14 +31,12 @@ export interface Dependencies {
 
 export class Choreography {
   readonly #deps: Dependencies;
-  /** Called when a saga that began here is over. */
   readonly #waiting = new Map<number, (outcome: Outcome) => void>();
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
   }
 
-  /** Sends all events again that were not confirmed before a crash. */
   resume(): void {
     sometimes(this.#deps.ledger.outbox.size > 0, 'a service sends an event again after a restart');
     // A copy, because an event for this service adds its successor at once, and that one is not yet on disk.
@@ -52,7 +50,7 @@ export class Choreography {
       this.#waiting.set(number, resolve);
       const header = { saga: request.id, origin: context.id, number, horizon: log.horizon, clock: 0 };
       const steps = transactionsOf(request.plan) as readonly Transaction[];
-      const first = eventOf({ ...header, steps }, 'next', 0);
+      const first = createEvent({ ...header, steps }, 'next', 0);
       void log.durable().then(() => this.#send(first));
     });
   }
@@ -65,8 +63,8 @@ export class Choreography {
       return true;
     }
     let following: SagaEvent | undefined;
-    const entry = this.#act(event, (made) => {
-      following = followingOf(event, made);
+    const entry = this.#applyStep(event, (recorded) => {
+      following = nextEvent(event, recorded);
       return following === undefined ? {} : { send: following };
     });
     if (entry === undefined) return false;
@@ -78,13 +76,13 @@ export class Choreography {
     return true;
   }
 
-  #act(event: SagaEvent, along: (entry: Entry) => Change): Entry | undefined {
+  #applyStep(event: SagaEvent, extraChange: (entry: Entry) => Change): Entry | undefined {
     const { service } = this.#deps;
     const { f, steps, at, why = '' } = event;
     const transaction = steps[at];
-    if (f === 'back') return service.compensate({ ...event, f: 'undo', transaction, why }, along);
+    if (f === 'back') return service.compensate({ ...event, f: 'undo', transaction, why }, extraChange);
     const sure = stepsAfterPivot({ sequence: steps }).has(transaction.step);
-    return service.perform({ ...event, f: 'do', transaction, isolated: false, sure }, along);
+    return service.perform({ ...event, f: 'do', transaction, isolated: false, sure }, extraChange);
   }
 
   /** Sends the event to its service until the service has recorded it. */
@@ -113,16 +111,16 @@ export class Choreography {
   }
 }
 
-function eventOf(base: Omit<SagaEvent, 'f' | 'name' | 'at'>, f: SagaEvent['f'], at: number): SagaEvent {
-  return { ...base, f, at, name: `${f}/${at}/${keyOf(base)}` };
+function createEvent(fields: Omit<SagaEvent, 'f' | 'name' | 'at'>, f: SagaEvent['f'], at: number): SagaEvent {
+  return { ...fields, f, at, name: `${f}/${at}/${keyOf(fields)}` };
 }
 
 /** The event to send after this ledger entry. Undefined if the saga ends with the entry. */
-function followingOf(event: SagaEvent, { kind, clock, why }: Entry): SagaEvent | undefined {
+function nextEvent(event: SagaEvent, { kind, clock, why }: Entry): SagaEvent | undefined {
   const { steps, at } = event;
-  const base = { ...event, clock, ...(why === undefined ? {} : { why }) };
-  if (kind !== 'done') return at === 0 ? undefined : eventOf(base, 'back', at - 1);
-  return at + 1 < steps.length ? eventOf(base, 'next', at + 1) : eventOf(base, 'over', 0);
+  const fields = { ...event, clock, ...(why === undefined ? {} : { why }) };
+  if (kind !== 'done') return at === 0 ? undefined : createEvent(fields, 'back', at - 1);
+  return at + 1 < steps.length ? createEvent(fields, 'next', at + 1) : createEvent(fields, 'over', 0);
 }
 
 /** Refuses a saga that needs an orchestrator, or whose first step belongs to another service. */

@@ -1,8 +1,6 @@
 /**
  * The client of both forms of sagas. An operation's value is the request for its saga. A choreographed saga is sent to
  * the service of its first step, every other one to the orchestrator. A `polled` one goes through saga-client.ts.
- *
- * If the answer is lost, the saga may still be under way, and the outcome is unknown.
  */
 import { transactionsOf, type Plan } from '../../checkers/commit/saga/plan.ts';
 import {
@@ -18,12 +16,10 @@ import { callWhenUp } from '../lib/call-when-up.ts';
 import { ORCHESTRATOR, SERVICES } from './roles.ts';
 import { sagaClient, type NewSaga } from './saga-client.ts';
 
-/** Pause before a node is asked again. */
 const POLL_MS = 100;
 /** The part of the operation's time that is reserved for reading the ledgers. */
 const READ_MS = 1000;
 
-/** Asks a node. Rejects if it does not answer. */
 type Ask = (node: NodeId, path: string, body?: JsonObject) => Promise<Json>;
 
 /** The parts of an answer to `ledger` that are split if they are large. */
@@ -38,7 +34,7 @@ export const client: ClientFactory = (context) => ({
     const node =
       choreographed === true ? SERVICES[transactionsOf(request['plan'] as Plan)[0].at] : ORCHESTRATOR;
     const reply = await callWhenUp(context, node, 'saga', request, timeoutMs);
-    // Such a refusal tells nothing about an earlier copy of the request.
+    // The node has not admitted this request, but an earlier copy of it may have run.
     if (reply.kind === 'refused' && reply.details['compensated'] !== true)
       return { type: 'fail', error: { notAdmitted: reply.error }, node };
     return completionOf(reply, node);
@@ -49,7 +45,6 @@ async function ticket(context: ClientContext, timeoutMs: number): Promise<Comple
   return completionOf(await callWhenUp(context, ORCHESTRATOR, 'ticket', {}, timeoutMs), ORCHESTRATOR);
 }
 
-/** Starts the saga, and asks for its outcome until it is over. */
 async function poll(context: ClientContext, saga: NewSaga, timeoutMs: number): Promise<Completion> {
   const node = ORCHESTRATOR;
   try {
@@ -73,7 +68,7 @@ async function audit(context: ClientContext, timeoutMs: number): Promise<Complet
   try {
     const unfinished = await waitForEnd(context, ask, deadline - READ_MS);
     if (unfinished.length > 0) return { type: 'fail', error: { unfinished } };
-    const ledgers = Object.entries(SERVICES).map(async ([name, node]) => [name, await ledgerOf(ask, node)]);
+    const ledgers = Object.entries(SERVICES).map(async ([name, node]) => [name, await readLedger(ask, node)]);
     return { type: 'ok', value: Object.fromEntries(await Promise.all(ledgers)) as Json };
   } catch (error) {
     // An audit changes nothing.
@@ -81,11 +76,10 @@ async function audit(context: ClientContext, timeoutMs: number): Promise<Complet
   }
 }
 
-/** Reads a ledger, piece by piece. */
-async function ledgerOf(ask: Ask, node: NodeId, from: JsonObject = {}): Promise<Piece> {
+async function readLedger(ask: Ask, node: NodeId, from: JsonObject = {}): Promise<Piece> {
   const { next, ...piece } = (await ask(node, 'ledger', from)) as Piece;
   if (next === undefined) return piece;
-  const rest = await ledgerOf(ask, node, next);
+  const rest = await readLedger(ask, node, next);
   return { ...rest, entries: [...piece.entries, ...rest.entries], items: { ...piece.items, ...rest.items } };
 }
 

@@ -1,12 +1,12 @@
 /**
- * Takes the clients' requests for sagas, and sees each saga to its end, whatever crashes (Garcia-Molina and Salem,
+ * Takes the clients' requests for sagas, and finishes each saga despite crashes (Garcia-Molina and Salem,
  * "Sagas", section 7, call this the saga daemon). Both forms of sagas use it; they differ in how they run a saga.
  *
  * A saga's id is its idempotency key. A request that is sent again waits for the same saga, or gets its outcome.
  *
- * A forgotten id looks like a new one. A ticket tells them apart: it is the number of the node's next saga, which the
- * client fetches before its first attempt. Any saga that this request has begun has at least that number. So if all
- * sagas from there on are remembered and none has this id, the request is new.
+ * A forgotten id looks like a new one, so clients send a ticket: the number of the node's next saga, which the client
+ * fetches before its first attempt. Any saga that this request has begun has at least that number. So if all sagas from
+ * that number on are remembered and none has this id, the request is new.
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
@@ -29,7 +29,6 @@ export interface Dependencies {
   readonly log: SagaLog;
   /** Throws a refusal if the request is malformed, or this node cannot run it. */
   readonly parse: (body: JsonObject) => SagaRequest;
-  /** Runs a saga, or continues it after a crash, and logs its end. */
   readonly run: (saga: OpenSaga) => Promise<Outcome>;
 }
 
@@ -41,7 +40,6 @@ export class SagaDaemon {
     this.#deps = deps;
   }
 
-  /** Continues every saga that a crash has interrupted. */
   resume(): void {
     for (const saga of this.#deps.log.open.values()) void this.#start(saga);
   }
@@ -96,7 +94,7 @@ export class SagaDaemon {
     throw malformed('ticket', `must be an answer of ${node} to the request "ticket"`);
   }
 
-  /** With a `number`, a later saga with the same id does not stand in for a forgotten one. */
+  /** The `number` distinguishes a forgotten saga from a later one with the same id. */
   #stateOf(id: string, number: number | undefined): SagaOutcome {
     const { log } = this.#deps;
     if (number !== undefined && number !== log.numberOf(id)) return { state: 'unknown' };

@@ -20,13 +20,13 @@ import { stepsAfterPivot, type SagaPlan, type Step } from './request.ts';
 import type { OpenSaga, Outcome, SagaLog } from './saga-log.ts';
 import { persist, TIMEOUT_MS, type SagaStep, type StepCall, type Task } from './steps.ts';
 
-/** What the steps at the ledgers need besides, for their messages. */
+/** The further fields that the built-in ledger steps need for their messages. */
 export interface InnerCall extends StepCall {
   readonly step: Step;
   readonly header: Header;
   readonly isolated: boolean;
+  /** True for a step after the pivot, which must not be refused. */
   readonly sure: boolean;
-  /** The time that this attempt has. */
   readonly limitMs: number;
   /** Reports the Lamport time of an answer. */
   readonly saw: (clock: number) => void;
@@ -35,7 +35,7 @@ export interface InnerCall extends StepCall {
 /** The functions that a plan's steps name with `at`. */
 export interface Participants {
   readonly steps: ReadonlyMap<string, SagaStep<InnerCall>>;
-  /** True if the functions keep their own `timeoutMs`. steps.ts still watches a time that a plan names. */
+  /** True if the functions enforce their own `timeoutMs`. steps.ts still enforces a timeout that a plan sets. */
   readonly keepsTime?: true;
   /** Ends the semantic locks of an isolated saga at one participant. */
   readonly unlock?: (at: string, saga: SagaName) => Promise<unknown>;
@@ -47,11 +47,11 @@ export interface Dependencies {
   readonly participants: Participants;
 }
 
-/** A saga that gives up early does so while the step or its answer is on its way. */
-const GIVE_UP_MS_MAX = 20;
+/** A search sometimes gives a step a timeout this short, so that the saga abandons it while its messages travel. */
+const SHORT_TIMEOUT_MS_MAX = 20;
 /**
- * Hasty and patient periods of this length alternate, and only hasty ones take that rare path. One step that gives up
- * fails its whole saga, and its locks fail others. So without patient periods, a healthy cluster may complete none.
+ * Short timeouts occur only in every second period of this length. An abandoned step fails its whole saga, and the
+ * saga's locks fail others. So without patient periods, a healthy cluster might complete no saga.
  */
 const PERIOD_MS = 3000;
 
@@ -62,7 +62,7 @@ export class Execution {
   readonly #deps: Dependencies;
   readonly #saga: OpenSaga;
   readonly #name: SagaName;
-  readonly #sure: ReadonlySet<string>;
+  readonly #stepsAfterPivot: ReadonlySet<string>;
   /** The Lamport time of the latest entry that this saga has caused. */
   #clock: number;
 
@@ -70,28 +70,23 @@ export class Execution {
     this.#deps = deps;
     this.#saga = saga;
     this.#name = { saga: saga.request.id, origin: deps.context.id, number: saga.number };
-    this.#sure = stepsAfterPivot(saga.request.plan);
+    this.#stepsAfterPivot = stepsAfterPivot(saga.request.plan);
     this.#clock = Math.max(0, ...[...saga.steps.values()].map(({ clock }) => clock));
   }
 
   async run(): Promise<Outcome> {
     const { plan, isolated } = this.#saga.request;
     const { steps } = this.#saga;
-    sometimes(
-      [...steps.values()].some((state) => state.isCompensated === true),
-      'a saga goes on after a restart, with a compensation behind it',
-    );
+    const hasCompensated = steps.values().some((state) => state.isCompensated === true);
+    sometimes(hasCompensated, 'a saga goes on after a restart, with a compensation behind it');
     const why = await this.#perform(plan);
     if (why !== undefined) await this.#compensate(plan, why);
     // All outcomes must be durable first. Otherwise, after a crash, the saga could still abandon a step.
     await this.#deps.log.durable();
     for (const [step, state] of steps) {
-      const mayStand = state.is !== 'refused' && state.isCompensated !== true;
-      always(
-        !mayStand || (state.is === 'done' && why === undefined),
-        'only a saga that is done leaves effects',
-        { step },
-      );
+      const mayHaveEffect = state.is !== 'refused' && state.isCompensated !== true;
+      const hasSucceeded = state.is === 'done' && why === undefined;
+      always(!mayHaveEffect || hasSucceeded, 'only a saga that is done leaves effects', { step });
       always(this.#deps.log.isStored(state), 'all outcomes are on disk before a saga ends', { step });
     }
     if (isolated) await this.#unlock();
@@ -107,11 +102,11 @@ export class Execution {
 
   /** Whether the saga may go back without the step's answer. */
   protected mayAbandon({ step, pivot }: Step): boolean {
-    return pivot !== true && !this.#sure.has(step);
+    return pivot !== true && !this.#stepsAfterPivot.has(step);
   }
 
   async #perform(plan: SagaPlan): Promise<Failure> {
-    if (isTransaction(plan)) return this.#do(plan);
+    if (isTransaction(plan)) return this.#runStep(plan);
     if ('parallel' in plan) {
       const failures = await Promise.all(plan.parallel.map((part) => this.#perform(part)));
       return failures.find((why) => why !== undefined);
@@ -133,32 +128,33 @@ export class Execution {
   }
 
   async #compensate(plan: SagaPlan, why: string): Promise<void> {
-    if (isTransaction(plan)) await this.#undo(plan, why);
+    if (isTransaction(plan)) await this.#undoStep(plan, why);
     else if ('parallel' in plan) {
       await Promise.all(plan.parallel.map((part) => this.#compensate(part, why)));
     } else for (const part of this.backwards(partsOf(plan))) await this.#compensate(part, why);
   }
 
-  /** Runs a step, unless the log already has its outcome. */
-  async #do(step: Step): Promise<Failure> {
+  async #runStep(step: Step): Promise<Failure> {
     const { log, context } = this.#deps;
     const known = this.#saga.steps.get(step.step);
     if (known?.is === 'done') return undefined;
     if (known !== undefined && known.is !== 'begun') return known.why;
     if (known === undefined) log.note(this.#saga, step.step, { is: 'begun', clock: this.#clock });
-    const [functions, callOf] = [this.#functionsOf(step), this.#callsFor(step)];
+    const functions = this.#functionsOf(step);
+    const createCall = this.#prepareCall(step);
     await log.durable();
     context.failPoint('step-logged');
-    const [task, start] = [this.#taskOf(step), context.clock.monotonic()];
+    const task = this.#taskOf(step);
+    const start = context.clock.monotonic();
     const mayAbandon = this.mayAbandon(step);
     const isPatient = Math.floor(start / PERIOD_MS) % 2 === 1;
-    const isHasty = mayAbandon && task.keepsTime && !isPatient && rarely('give up on a step early');
+    const givesUpEarly = mayAbandon && task.keepsTime && !isPatient && rarely('give up on a step early');
     const ending = await persist(context, {
       ...task,
-      ...(isHasty && { timeoutMs: context.random.between(1, GIVE_UP_MS_MAX) }),
+      ...(givesUpEarly && { timeoutMs: context.random.between(1, SHORT_TIMEOUT_MS_MAX) }),
       mayAbandon,
-      mayRefuse: !this.#sure.has(step.step),
-      attempt: (...attempt) => functions.run(received(step.input ?? null), callOf(...attempt)),
+      mayRefuse: !this.#stepsAfterPivot.has(step.step),
+      attempt: (...attempt) => functions.run(received(step.input ?? null), createCall(...attempt)),
     });
     if (step.pivot === true && context.clock.monotonic() - start >= task.timeoutMs)
       context.log.info('late-pivot', task.about);
@@ -168,12 +164,14 @@ export class Execution {
   }
 
   /** Undoes the step if it was done or may have been done. */
-  async #undo(step: Step, why: string): Promise<void> {
+  async #undoStep(step: Step, why: string): Promise<void> {
     const { log, context } = this.#deps;
     const known = this.#saga.steps.get(step.step);
     if (known === undefined || known.is === 'refused' || known.isCompensated === true) return;
-    const [functions, callOf] = [this.#functionsOf(step), this.#callsFor(step)];
-    always(step.pivot !== true && !this.#sure.has(step.step), 'nothing from the pivot on is compensated');
+    const functions = this.#functionsOf(step);
+    const createCall = this.#prepareCall(step);
+    const isBeforePivot = step.pivot !== true && !this.#stepsAfterPivot.has(step.step);
+    always(isBeforePivot, 'nothing from the pivot on is compensated');
     sometimes(known.is === 'abandoned' && this.#saga.request.isolated, 'an isolated saga abandons a step');
     // The failure must be durable first, so that after a crash the saga goes back again from the same step.
     await log.durable();
@@ -183,7 +181,10 @@ export class Execution {
       mayRefuse: false,
       async attempt(...attempt) {
         const result = known.result === undefined ? undefined : received(known.result);
-        await functions.compensate?.(received(step.input ?? null), result, { ...callOf(...attempt), why });
+        await functions.compensate?.(received(step.input ?? null), result, {
+          ...createCall(...attempt),
+          why,
+        });
       },
     });
     context.failPoint('step-undone');
@@ -204,8 +205,8 @@ export class Execution {
     throw new Error(`a plan with the unknown step "${at}" was admitted`);
   }
 
-  /** Makes the argument of each attempt. Call it before waiting for the log, so that it tells only durable facts. */
-  #callsFor(step: Step): (signal: AbortSignal, limitMs: number) => InnerCall {
+  /** Returns a factory for each attempt's argument. Call it before waiting for the log, so that the data is durable. */
+  #prepareCall(step: Step): (signal: AbortSignal, limitMs: number) => InnerCall {
     const { saga, number } = this.#name;
     const { log } = this.#deps;
     const state = this.#saga.steps.get(step.step);
@@ -216,7 +217,7 @@ export class Execution {
       step,
       header: { ...this.#name, horizon: log.horizon, clock: this.#clock },
       isolated: this.#saga.request.isolated,
-      sure: this.#sure.has(step.step),
+      sure: this.#stepsAfterPivot.has(step.step),
       saw: (clock: number) => void (this.#clock = Math.max(this.#clock, clock)),
     };
     return (signal, limitMs) => {
@@ -226,7 +227,6 @@ export class Execution {
     };
   }
 
-  /** Ends the saga's locks at every service that it has asked. */
   async #unlock(): Promise<void> {
     const { request, steps } = this.#saga;
     const asked = transactionsOf(request.plan).filter(({ step }) => steps.has(step));

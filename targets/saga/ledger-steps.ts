@@ -1,10 +1,10 @@
 /**
- * The stock steps: each changes an amount in the ledger of a service. This file has their functions, and the rules for
- * their plans. The rules make sure that every saga can end, and that no amount becomes negative.
+ * The built-in steps, each of which changes an amount in the ledger of a service, and the rules for their plans. The
+ * rules make sure that every saga can end, and that no amount becomes negative.
  *
- * A compensation cannot be refused. So whatever a step gives must still be there when the step is compensated: no other
- * saga, and no parallel part of the same saga, may be able to take it. A later part of a sequence may, because it is
- * compensated first. After the pivot, no step may need anything that can run out.
+ * A compensation cannot be refused. So an amount that a step adds must still be there when the step is compensated: no
+ * other saga, and no parallel part of the same saga, may be able to take it. A later part of a sequence may, because it
+ * is compensated first. After the pivot, no step may take anything, because the amount could be too low forever.
  */
 import {
   isTransaction,
@@ -31,13 +31,13 @@ const STEP_MS = 1000;
 const ADD_MAX = 1e12;
 
 export function ledgerParticipants(calls: Calls): Participants {
-  /** A step loses at most one answer, because the pauses between its attempts grow. */
-  const unlucky = new WeakSet<Header>();
+  /** A search sometimes drops a response, but only once for each step, because the pauses between attempts grow. */
+  const hasDropped = new WeakSet<Header>();
   const ask = async (command: Command, { step, header, limitMs, saw }: InnerCall): Promise<Entry> => {
     const entry = (await calls.ask(SERVICES[step.at], command, limitMs)) as Entry | undefined;
     if (entry === undefined) throw TIMED_OUT;
-    if (!unlucky.has(header) && rarely('lose the answer to a step')) {
-      unlucky.add(header);
+    if (!hasDropped.has(header) && rarely('lose the answer to a step')) {
+      hasDropped.add(header);
       throw new Error('the answer was dropped');
     }
     saw(entry.clock);
@@ -71,15 +71,14 @@ const GRAMMAR: Grammar = {
   },
 };
 
-/** Parses a request whose steps are at the ledgers. */
 export function ledgerRequest(body: JsonObject): SagaRequest {
   const request = sagaRequest(body, GRAMMAR);
   const plan = request.plan as Plan;
-  const sure = stepsAfterPivot(plan);
+  const afterPivot = stepsAfterPivot(plan);
   for (const { step, add } of transactionsOf(plan)) {
-    if (sure.has(step) && add < 0)
+    if (afterPivot.has(step) && add < 0)
       throw malformed('plan', `takes something in "${step}", after the pivot, and that may never succeed`);
-    if (!sure.has(step) && add > 0 && !request.isolated)
+    if (!afterPivot.has(step) && add > 0 && !request.isolated)
       throw malformed(
         'plan',
         `gives something in "${step}" that others can spend before the saga is certain`,

@@ -31,17 +31,14 @@ export type Entry = SagaName & {
   readonly left: number;
   /** Lamport's logical clock. An entry that another one depends on has the lower number. */
   readonly clock: number;
-  /** Why the step was refused or undone. */
   readonly why?: string;
 };
 
 /** An item's current amount, and the sum of its forgotten changes. */
 type Amount = { readonly left: number; readonly archived: number };
 
-/** A change of the state. All its parts are durable together. */
 export type Change = {
   readonly entry?: Entry;
-  /** Whether to lock the entry's item for the entry's saga. */
   readonly lock?: boolean;
   /** The key of the saga whose locks end. */
   readonly unlock?: string;
@@ -63,7 +60,6 @@ export class Ledger {
   readonly #context: NodeContext;
   readonly #openings: JsonObject;
   readonly #state: DurableState;
-  /** The entries of each saga, by its key. */
   readonly #entries = new Map<string, Entry[]>();
   /** For each id, the origins of the sagas that have entries, in the order of their arrival. */
   readonly #origins = new Map<string, Set<NodeId>>();
@@ -104,17 +100,14 @@ export class Ledger {
     return !unsynced.some(({ entry, send, unlock }) => [entry, send, unlock].includes(fact));
   }
 
-  /** The number of sagas that have entries. */
   get size(): number {
     return this.#entries.size;
   }
 
-  /**
-   * The entries, and each item's amounts. If they do not fit into one answer, `next` is the request for more. The
-   * report reveals nothing that a crash could undo.
-   */
+  /** The durable entries and amounts. If they do not fit into one response, `next` is the request for the rest. */
   async report(body: JsonObject): Promise<JsonObject> {
-    const [after = 0, skip = 0] = ['after', 'skip'].map((field) => optionalNumberOf(body, field));
+    const after = optionalNumberOf(body, 'after') ?? 0;
+    const skip = optionalNumberOf(body, 'skip') ?? 0;
     const allEntries = [...this.#entries.values()].flat().filter(({ clock }) => clock > after);
     allEntries.sort((a, b) => a.clock - b.clock);
     const allItems = [...this.#amounts]
@@ -146,8 +139,8 @@ export class Ledger {
   }
 
   /** The origin of another saga with the same id, which reached this service first. */
-  rivalOf({ saga, origin }: SagaName): NodeId | undefined {
-    const first = [...(this.#origins.get(saga) ?? [])].at(0);
+  conflictingOrigin({ saga, origin }: SagaName): NodeId | undefined {
+    const first = this.#origins.get(saga)?.values().next().value;
     return first === origin ? undefined : first;
   }
 
@@ -172,13 +165,11 @@ export class Ledger {
   forget(origin: NodeId, horizon: Horizon): void {
     const known = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
     if (!isAhead(horizon, known)) return;
-    always(
-      horizon.below >= known.below && !horizon.except.some((number) => isBehind(known, number)),
-      'a forgotten saga stays forgotten',
-      { origin, known, horizon },
-    );
+    const onlyAdvances =
+      horizon.below >= known.below && !horizon.except.some((number) => isBehind(known, number));
+    always(onlyAdvances, 'a forgotten saga stays forgotten', { origin, known, horizon });
     const service = Object.keys(SERVICES).find((name) => SERVICES[name] === this.#context.id) ?? '';
-    for (const key of this.#behind(origin, horizon)) {
+    for (const key of this.#newlyForgotten(origin, horizon)) {
       always(![...this.#locks.values()].includes(key), 'a saga that is over holds no locks', { saga: key });
       const entries = (this.#entries.get(key) ?? []).filter(isEffect);
       if (entries.length > 0) this.#context.log.info('archived', { service, entries });
@@ -187,45 +178,37 @@ export class Ledger {
   }
 
   /** The keys of the sagas that are behind this horizon, and not behind the known one. */
-  #behind(origin: NodeId, { below, except }: Horizon): string[] {
+  #newlyForgotten(origin: NodeId, { below, except }: Horizon): string[] {
     const known = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
     const length = below - known.below;
-    // The origin may have run many millions of sagas since it last used this service.
+    // The origin may have run millions of sagas since it last used this service, so the shorter list is searched.
     const passed =
       length <= this.#entries.size
         ? Array.from({ length }, (_, at) => known.below + at)
-        : [...this.#entries.values()]
-            .flatMap(([entry]) => (entry.origin === origin ? entry.number : []))
-            .filter((number) => known.below <= number && number < below)
-            .sort((a, b) => a - b);
+        : this.#numbersFrom(origin).filter((number) => known.below <= number && number < below);
     const kept = new Set(except);
-    return [...known.except, ...passed].flatMap((number) =>
-      kept.has(number) ? [] : keyOf({ origin, number }),
-    );
+    const forgotten = [...known.except, ...passed].filter((number) => !kept.has(number));
+    return forgotten.map((number) => keyOf({ origin, number }));
+  }
+
+  #numbersFrom(origin: NodeId): number[] {
+    const sagas = this.#entries.values().filter(([entry]) => entry.origin === origin);
+    return Array.from(sagas, ([entry]) => entry.number).sort((a, b) => a - b);
   }
 
   #checkNew(entry: Entry): void {
     const { kind, step, item, add, left, clock } = entry;
     const earlier = (this.#entries.get(keyOf(entry)) ?? []).filter((other) => other.step === step);
     const isUndoing = earlier.length === 1 && earlier[0].kind === 'done' && earlier[0].add + add === 0;
-    always(
-      kind === 'undone' ? isUndoing : earlier.length === 0,
-      'a step is answered once, and undone once',
-      entry,
-    );
+    const isExpected = kind === 'undone' ? isUndoing : earlier.length === 0;
+    always(isExpected, 'a step is answered once, and undone once', entry);
     always(!this.hasForgotten(entry), 'a forgotten saga gets no entry', entry);
     always(clock > this.#clock, 'the clock of a ledger advances', entry);
-    always(
-      left === this.amount(item) + add && left >= 0,
-      'an amount follows its changes, and is never negative',
-      entry,
-    );
-    if (kind === 'done')
-      always(
-        (this.holder(item) ?? keyOf(entry)) === keyOf(entry),
-        'only its holder uses a locked item',
-        entry,
-      );
+    const isRightAmount = left === this.amount(item) + add && left >= 0;
+    always(isRightAmount, 'an amount follows its changes, and is never negative', entry);
+    if (kind !== 'done') return;
+    const holder = this.holder(item);
+    always(holder === undefined || holder === keyOf(entry), 'only its holder uses a locked item', entry);
   }
 
   #opening(item: string): number {
@@ -244,7 +227,7 @@ export class Ledger {
     if (send !== undefined) this.#outbox.set(send.name, send);
     if (sent !== undefined) this.#outbox.delete(sent);
     if (forget !== undefined) {
-      for (const key of this.#behind(...forget)) this.#remove(key);
+      for (const key of this.#newlyForgotten(...forget)) this.#remove(key);
       this.#horizons.set(...forget);
     }
     if (rest === undefined) return;
@@ -257,8 +240,8 @@ export class Ledger {
 
   #add(entry: Entry): void {
     const { saga, origin, item, left, clock } = entry;
-    this.#entries.set(keyOf(entry), [...(this.#entries.get(keyOf(entry)) ?? []), entry]);
-    this.#origins.set(saga, (this.#origins.get(saga) ?? new Set<NodeId>()).add(origin));
+    this.#entries.getOrInsert(keyOf(entry), []).push(entry);
+    this.#origins.getOrInsert(saga, new Set()).add(origin);
     if (isEffect(entry)) this.#amounts.set(item, { ...this.#amountOf(item), left });
     this.#clock = Math.max(this.#clock, clock);
   }
@@ -276,19 +259,18 @@ export class Ledger {
     this.#entries.delete(key);
   }
 
-  /** A mistake in the image would otherwise show only after a restart. */
+  /** A bug in the image would otherwise show only after a restart. */
   #checkedImage(): Change[] {
-    const [image, copy] = [[...this.#image()], new Ledger(this.#context)];
-    for (const change of image) copy.#apply(change);
-    always(equal(copy.#durablePart(), this.#durablePart()), 'a rewritten journal rebuilds the ledger');
-    always(
-      ![...this.#entries.values()].some(([entry]) => this.hasForgotten(entry)),
-      'a forgotten saga leaves no entries',
-    );
+    const image = [...this.#image()];
+    const rebuilt = new Ledger(this.#context);
+    for (const change of image) rebuilt.#apply(change);
+    always(equal(rebuilt.#summary(), this.#summary()), 'a rewritten journal rebuilds the ledger');
+    const hasLeftover = this.#entries.values().some(([entry]) => this.hasForgotten(entry));
+    always(!hasLeftover, 'a forgotten saga leaves no entries');
     return image;
   }
 
-  #durablePart(): Json {
+  #summary(): Json {
     const maps = [this.#entries, this.#amounts, this.#locks, this.#horizons, this.#outbox];
     return [this.#clock, this.#archived, maps.map((map: ReadonlyMap<string, Json>) => [...map])];
   }

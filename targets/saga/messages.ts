@@ -1,13 +1,10 @@
-/**
- * The messages between nodes. `Calls` repeats each of them until it is answered, so every receiver must expect it
- * several times, and long after the sender has given up.
- */
+/** The messages between nodes. `Calls` repeats them, so a receiver must expect duplicates, even very late ones. */
 import type { Transaction } from '../../checkers/commit/saga/plan.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 
 /**
  * Names a saga in the whole cluster. Clients choose the id, and may use it twice. So each node numbers the sagas that
- * begin there, and the services go by that number.
+ * begin there, and the services identify a saga by that number.
  */
 export type SagaName = { readonly saga: string; readonly origin: NodeId; readonly number: number };
 
@@ -21,7 +18,6 @@ export function isBehind({ below, except }: Horizon, number: number): boolean {
   return number < below && !except.includes(number);
 }
 
-/** What every message about a step has. */
 export type Header = SagaName & {
   readonly horizon: Horizon;
   /** The Lamport time of the saga's latest entry so far. */
@@ -42,7 +38,6 @@ export type StepCommand = Header & {
 export type UndoCommand = Header & {
   readonly f: 'undo';
   readonly transaction: Transaction;
-  /** Why the saga is compensated. */
   readonly why: string;
 };
 

@@ -1,7 +1,4 @@
-/**
- * The node programs. In the stock one, each node finds out its role from its name, and broken variants replace one of
- * the parts. The other one is the same orchestrator with the user's own steps.
- */
+/** The node programs: that of the target, in which a node's name decides its role, and `sagaNode` for user steps. */
 import { transactionsOf } from '../../checkers/commit/saga/plan.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
@@ -17,7 +14,7 @@ import { ledgerParticipants, ledgerRequest } from './ledger-steps.ts';
 import type { Command, SagaEvent } from './messages.ts';
 import { sagaRequest, type Grammar, type SagaRequest } from './request.ts';
 import { ORCHESTRATOR, SERVICES } from './roles.ts';
-import { SagaLog } from './saga-log.ts';
+import { SagaLog, type OpenSaga, type Outcome } from './saga-log.ts';
 import { Service } from './service.ts';
 import { isTimeout, TIMEOUT_RULE, type SagaStep } from './steps.ts';
 
@@ -27,12 +24,12 @@ type Parts = typeof CORRECT;
 
 export function sagaProgram(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };
-  const participantsOf = (context: NodeContext): Participants =>
+  const createParticipants = (context: NodeContext): Participants =>
     ledgerParticipants(new Calls(context, () => undefined));
   return {
     start(context) {
       if (context.id === ORCHESTRATOR)
-        return startOrchestrator(context, parts, ledgerRequest, participantsOf);
+        return startOrchestrator(context, parts, ledgerRequest, createParticipants);
       if (Object.values(SERVICES).includes(context.id)) return startService(context, parts);
       return { status: () => ({ role: 'spare' }) };
     },
@@ -47,7 +44,7 @@ export function sagaProgram(replaced: Partial<Parts> = {}): NodeProgram {
  * @example sagaNode({ charge: { run: (order, { key }) => bank.charge(order, key), compensate: refund } })
  */
 export function sagaNode(steps: Readonly<Record<string, SagaStep>>): NodeProgram {
-  const participants = { steps: new Map(Object.entries(checked(steps))) };
+  const participants = { steps: new Map(Object.entries(validateSteps(steps))) };
   const grammar: Grammar = { names: Object.keys(steps), argumentsOf: ({ input = null }) => ({ input }) };
   const parse = (body: JsonObject): SagaRequest => {
     if (body['isolated'] === true)
@@ -60,7 +57,7 @@ export function sagaNode(steps: Readonly<Record<string, SagaStep>>): NodeProgram
   return { start: (context) => startOrchestrator(context, CORRECT, parse, () => participants) };
 }
 
-function checked(steps: unknown): Readonly<Record<string, SagaStep>> {
+function validateSteps(steps: unknown): Readonly<Record<string, SagaStep>> {
   const entries = typeof steps === 'object' ? Object.entries(steps ?? {}) : [];
   if (entries.length === 0)
     throw new UsageError(
@@ -79,16 +76,17 @@ function checked(steps: unknown): Readonly<Record<string, SagaStep>> {
 
 async function startOrchestrator(
   context: NodeContext,
-  { Log, Daemon, Execution: Run }: Parts,
+  parts: Parts,
   parse: (body: JsonObject) => SagaRequest,
-  participantsOf: (context: NodeContext) => Participants,
+  createParticipants: (context: NodeContext) => Participants,
 ): Promise<RunningNode> {
-  const log = new Log(context);
+  const log = new parts.Log(context);
   await log.recover();
-  const participants = participantsOf(context);
+  const participants = createParticipants(context);
   requireSteps(log, participants);
-  const deps = { context, log, participants };
-  const daemon = new Daemon({ node: context.id, log, parse, run: (saga) => new Run(deps, saga).run() });
+  const run = (saga: OpenSaga): Promise<Outcome> =>
+    new parts.Execution({ context, log, participants }, saga).run();
+  const daemon = new parts.Daemon({ node: context.id, log, parse, run });
   daemon.resume();
   context.clients.serve(withinLimits(daemon.handlers()));
   return { status: () => ({ role: 'primary', unfinished: log.open.size }) };
@@ -106,11 +104,12 @@ function requireSteps(log: SagaLog, { steps }: Participants): void {
   }
 }
 
-async function startService(context: NodeContext, { Service: Own }: Parts): Promise<RunningNode> {
-  const [ledger, log] = [new Ledger(context), new SagaLog(context)];
+async function startService(context: NodeContext, parts: Parts): Promise<RunningNode> {
+  const ledger = new Ledger(context);
+  const log = new SagaLog(context);
   await ledger.recover();
   await log.recover();
-  const service = new Own(context, ledger);
+  const service = new parts.Service(context, ledger);
   const calls: Calls = new Calls(context, async (_from, request) => {
     const message = request as Command | SagaEvent;
     if (!('name' in message)) return service.obey(message);

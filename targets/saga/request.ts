@@ -1,10 +1,4 @@
-/**
- * Parses the request for a saga. A malformed request gets a refusal that names the field, before anything happens.
- *
- * The pivot is a saga's point of no return. Until it is done, the saga may be compensated. After that it can only go
- * forward (Garcia-Molina and Salem, "Sagas", section 5: each missing transaction succeeds if it is retried enough
- * times). The rules for the amounts in ledgers are in ledger-steps.ts.
- */
+/** Parses the request for a saga. The rules for the amounts in ledgers are in ledger-steps.ts. */
 import { isTransaction, transactionsOf, type Plan } from '../../checkers/commit/saga/plan.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { malformed } from '../lib/requests.ts';
@@ -39,9 +33,7 @@ export type SagaRequest = {
   readonly isolated: boolean;
 };
 
-/** The steps that a node can run. */
 export interface Grammar {
-  /** The names that `at` may have. */
   readonly names: readonly string[];
   /** Parses what a step passes to its functions. */
   readonly argumentsOf: (given: JsonObject, field: string) => Pick<Step, 'input' | 'item' | 'add'>;
@@ -59,11 +51,11 @@ export function sagaRequest(body: JsonObject, grammar: Grammar): SagaRequest {
   if (typeof isolated !== 'boolean') throw malformed('isolated', 'must be true or false');
   if (!fits(plan, PLAN_BYTES_MAX))
     throw malformed('plan', `must have at most ${PLAN_BYTES_MAX} bytes as JSON`);
-  const parsed = planOf(plan, 'plan', 1, grammar);
-  const all = transactionsOf(parsed);
-  if (all.length > TRANSACTIONS_MAX) throw malformed('plan', `has more than ${TRANSACTIONS_MAX} steps`);
-  const twice = all.find(({ step }, at) => all.findIndex((other) => other.step === step) < at);
-  if (twice !== undefined) throw malformed('plan', `has two steps with the name "${twice.step}"`);
+  const parsed = parsePlan(plan, 'plan', 1, grammar);
+  const steps = transactionsOf(parsed);
+  if (steps.length > TRANSACTIONS_MAX) throw malformed('plan', `has more than ${TRANSACTIONS_MAX} steps`);
+  const duplicate = steps.find(({ step }, at) => steps.findIndex((other) => other.step === step) < at);
+  if (duplicate !== undefined) throw malformed('plan', `has two steps with the name "${duplicate.step}"`);
   requirePivot(parsed, isolated);
   return { id: name, plan: parsed, isolated };
 }
@@ -73,9 +65,9 @@ export function nameOf(given: Json, field: string): string {
   throw malformed(field, `must be a non-empty string of at most ${KEY_BYTES_MAX} bytes`);
 }
 
-function planOf(given: Json, field: string, depth: number, grammar: Grammar): SagaPlan {
+function parsePlan(given: Json, field: string, depth: number, grammar: Grammar): SagaPlan {
   if (!isJsonObject(given)) throw malformed(field, 'must be an object');
-  if ('step' in given) return stepOf(given, field, grammar);
+  if ('step' in given) return parseStep(given, field, grammar);
   const [form = '', ...others] = Object.keys(given);
   const parts = given[form] ?? null;
   if (!FORMS.includes(form) || others.length > 0 || !Array.isArray(parts) || parts.length === 0) {
@@ -86,12 +78,12 @@ function planOf(given: Json, field: string, depth: number, grammar: Grammar): Sa
   }
   if (depth === DEPTH_MAX) throw malformed(field, `is nested more than ${DEPTH_MAX} levels deep`);
   const plans = (parts as readonly Json[]).map((part, at) =>
-    planOf(part, `${field}.${form}[${at}]`, depth + 1, grammar),
+    parsePlan(part, `${field}.${form}[${at}]`, depth + 1, grammar),
   );
   return { [form]: plans } as unknown as SagaPlan;
 }
 
-function stepOf(given: JsonObject, field: string, { names, argumentsOf }: Grammar): Step {
+function parseStep(given: JsonObject, field: string, { names, argumentsOf }: Grammar): Step {
   const step = nameOf(given['step'], `${field}.step`);
   const { at = step, pivot = false, timeoutMs = null } = given;
   if (typeof at !== 'string' || !names.includes(at))
@@ -102,15 +94,15 @@ function stepOf(given: JsonObject, field: string, { names, argumentsOf }: Gramma
   return { step, at, ...argumentsOf(given, field), ...optional };
 }
 
-/** The pivot must lie in a sequence: parts that run in parallel with it could still fail after it is done. */
+/** The pivot must be in the outermost sequence: a part that runs in parallel could still fail after it is done. */
 function requirePivot(plan: SagaPlan, isolated: boolean): void {
   const pivots = transactionsOf(plan).filter((transaction) => transaction.pivot === true);
   if (pivots.length === 0) return;
   if (pivots.length > 1) throw malformed('plan', `has ${pivots.length} pivots, and can have one`);
   const [{ step }] = pivots;
-  const isDivided =
+  const isOnTopLevel =
     'sequence' in plan && plan.sequence.some((part) => isTransaction(part) && part.step === step);
-  if (!isDivided && !isTransaction(plan)) {
+  if (!isOnTopLevel && !isTransaction(plan)) {
     throw malformed('plan', `must be a sequence with the pivot "${step}" as a part`);
   }
   if (isolated) throw malformed('plan', 'has a pivot, but isolated sagas would wait for each other after it');
@@ -118,7 +110,7 @@ function requirePivot(plan: SagaPlan, isolated: boolean): void {
 
 /** The names of the steps that must not be refused, because the saga can no longer be compensated when they run. */
 export function stepsAfterPivot(plan: SagaPlan): ReadonlySet<string> {
-  const all = transactionsOf(plan);
-  const pivot = all.findIndex((transaction) => transaction.pivot === true);
-  return new Set(pivot === -1 ? [] : all.slice(pivot + 1).map(({ step }) => step));
+  const steps = transactionsOf(plan);
+  const pivot = steps.findIndex((transaction) => transaction.pivot === true);
+  return new Set(pivot === -1 ? [] : steps.slice(pivot + 1).map(({ step }) => step));
 }

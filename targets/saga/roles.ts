@@ -1,10 +1,6 @@
-/**
- * The roles in the cluster: the first node is the orchestrator, and each of the next three is a service. Nodes and
- * clients must agree on that, so both use this file.
- */
+/** The roles in the cluster: the first node is the orchestrator, and each of the next three is a service. */
 import type { NodeId } from '../../harness/node/program.ts';
 
 export const ORCHESTRATOR: NodeId = 'n1';
 
-/** The services by name, as plans name them. */
 export const SERVICES: Readonly<Record<string, NodeId>> = { flights: 'n2', hotels: 'n3', cars: 'n4' };

@@ -1,6 +1,6 @@
 /**
- * The client for people: it starts sagas and learns their outcomes. It repeats a request whose answer is lost, which is
- * safe because every copy has the same id and ticket. The workload `plans` uses it too.
+ * The client for users' programs, which starts sagas and reads their outcomes. It repeats a request whose response is
+ * lost. That is safe, because every copy has the same id and ticket.
  */
 import type { Plan } from '../../checkers/commit/saga/plan.ts';
 import { received, type Json, type JsonObject } from '../../harness/base/json.ts';
@@ -54,9 +54,9 @@ export function connectSagas(addresses: Addresses): SagaClient {
 
 export function sagaClient(context: ClientContext): SagaClient {
   const [node] = context.nodes;
-  const deadlineOf = (timeoutMs = TIMEOUT_MS): number => context.now() + timeoutMs;
+  const deadlineAfter = (timeoutMs = TIMEOUT_MS): number => context.now() + timeoutMs;
 
-  /** Repeats the request until an answer is final. When the time is up, any earlier answer will do. */
+  /** Repeats the request until an answer is final. At the deadline, returns the latest response if there is one. */
   async function ask<Answer extends Json>(
     path: string,
     body: JsonObject,
@@ -66,7 +66,7 @@ export function sagaClient(context: ClientContext): SagaClient {
     let answer: Answer | undefined;
     for (let pauseMs = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)) {
       const reply = await context.call(node, path, body, Math.max(1, deadline - context.now()));
-      if (reply.kind === 'refused' && !mayPass(reply))
+      if (reply.kind === 'refused' && !isTemporary(reply))
         throw new Error(`${node} refused "${path}": ${reply.error}`);
       if (reply.kind === 'answer') answer = reply.body as Answer;
       const isLate = context.now() + pauseMs >= deadline;
@@ -77,9 +77,8 @@ export function sagaClient(context: ClientContext): SagaClient {
     }
   }
 
-  /** Returns the saga's number. */
   async function start(saga: NewSaga, deadline: number): Promise<number> {
-    // The caller may change its plan meanwhile. A plan that JSON cannot hold fails here, before a request is open.
+    // Copied first, because the caller may change its plan. A plan that is not JSON fails here, before any request.
     const copy = received(saga) as JsonObject;
     const ticket = saga.ticket ?? (await ask<string>('ticket', {}, deadline));
     return (await ask<{ number: number }>('start', { ...copy, ticket }, deadline)).number;
@@ -87,20 +86,20 @@ export function sagaClient(context: ClientContext): SagaClient {
 
   return {
     async run(saga, timeoutMs) {
-      const deadline = deadlineOf(timeoutMs);
+      const deadline = deadlineAfter(timeoutMs);
       const { id } = saga;
       const number = await start(saga, deadline);
       return ask<SagaOutcome>('outcome', { id, number }, deadline, ({ state }) => state !== 'running');
     },
     async start(saga, timeoutMs) {
-      await start(saga, deadlineOf(timeoutMs));
+      await start(saga, deadlineAfter(timeoutMs));
     },
-    outcome: (id, timeoutMs) => ask('outcome', { id }, deadlineOf(timeoutMs)),
-    ticket: (timeoutMs) => ask('ticket', {}, deadlineOf(timeoutMs)),
+    outcome: (id, timeoutMs) => ask('outcome', { id }, deadlineAfter(timeoutMs)),
+    ticket: (timeoutMs) => ask('ticket', {}, deadlineAfter(timeoutMs)),
   };
 }
 
 /** Whether the node may accept the same request later: it is down, starting or busy. */
-function mayPass({ error }: { readonly error: string }): boolean {
+function isTemporary({ error }: { readonly error: string }): boolean {
   return !/^(bad-request|forgotten):/.test(error);
 }

@@ -1,9 +1,7 @@
 /**
- * The log of sagas: each saga from its request to its end, with what is known of each step. The names are the paper's
- * (Garcia-Molina and Salem, "Sagas", section 4): begin-saga, begin-transaction, end-transaction, end-saga.
- *
- * A saga that is over keeps only its outcome, for clients that send their request again. The log keeps the outcomes of
- * the sagas that ended last. Sagas are numbered, so that a few numbers tell which ones it has forgotten.
+ * The log of sagas: each saga from its request to its end, with the state of each step (Garcia-Molina and Salem,
+ * "Sagas", section 4). For clients that retry, the log keeps the outcomes of the sagas that ended last. Sagas are
+ * numbered, so that a few numbers (the horizon) describe all that the log has forgotten.
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
@@ -16,7 +14,6 @@ import { isBehind, type Horizon } from './messages.ts';
 import type { SagaRequest } from './request.ts';
 
 const FILE = 'sagas.journal';
-/** The default of the option `outcomesKept`. */
 export const OUTCOMES_KEPT = 10_000;
 
 /**
@@ -47,17 +44,16 @@ export type SagaRecord =
   | { readonly f: 'begin-saga'; readonly id: string; readonly number: number; readonly request: SagaRequest }
   | { readonly f: 'transaction'; readonly id: string; readonly step: string; readonly state: StepState }
   | ({ readonly f: 'end-saga'; readonly id: string } & EndedSaga)
-  /** Forgets the saga with this id, and advances the horizon. A rewritten journal has only the latter. */
+  /** Forgets the saga with this id, and advances the horizon. In a rewritten journal, the id is empty. */
   | { readonly f: 'forget'; readonly id: string; readonly below: number };
 
 export class SagaLog {
-  /** How many outcomes the log keeps. */
   readonly kept: number;
   readonly #context: NodeContext;
   readonly #state: DurableState;
   readonly #open = new Map<string, OpenSaga>();
   /** In the order of their ends. */
-  readonly #over = new Map<string, EndedSaga>();
+  readonly #ended = new Map<string, EndedSaga>();
   /** The numbers of the sagas in both maps, in ascending order. */
   #numbers = new Set<number>();
   #next = 0;
@@ -77,18 +73,15 @@ export class SagaLog {
     await this.#state.recover((record) => this.#apply(recordOf(record)));
     this.#numbers = new Set([...this.#numbers].sort((a, b) => a - b));
     const { horizon } = this;
-    always(
-      [...this.#open.values(), ...this.#over.values()].every(({ number }) => !isBehind(horizon, number)),
-      'no remembered saga counts as forgotten after a restart',
-    );
+    const remembered = [...this.#open.values(), ...this.#ended.values()];
+    const isAnyBehind = remembered.some(({ number }) => isBehind(horizon, number));
+    always(!isAnyBehind, 'no remembered saga counts as forgotten after a restart');
   }
 
-  /** The sagas that have begun and not ended. */
   get open(): ReadonlyMap<string, OpenSaga> {
     return this.#open;
   }
 
-  /** The number that the next saga gets. */
   get next(): number {
     return this.#next;
   }
@@ -106,10 +99,9 @@ export class SagaLog {
 
   begin(request: SagaRequest): OpenSaga {
     const { id } = request;
-    always(!this.#open.has(id) && !this.#over.has(id), 'a remembered id begins no second saga', { id });
-    always(this.#next >= this.#below && !this.#numbers.has(this.#next), 'no two sagas have one number', {
-      id,
-    });
+    always(!this.#open.has(id) && !this.#ended.has(id), 'a remembered id begins no second saga', { id });
+    const isNewNumber = this.#next >= this.#below && !this.#numbers.has(this.#next);
+    always(isNewNumber, 'no two sagas have one number', { id });
     const saga = this.#begin(request, this.#next);
     this.write({ f: 'begin-saga', id, number: saga.number, request });
     return saga;
@@ -123,38 +115,32 @@ export class SagaLog {
 
   end({ request, number }: OpenSaga, outcome: Outcome): void {
     always(this.#open.get(request.id)?.number === number, 'a saga ends once', { id: request.id });
-    const due = Math.min(this.#over.size + 1, this.kept);
+    const expectedSize = Math.min(this.#ended.size + 1, this.kept);
     this.#record({ f: 'end-saga', id: request.id, number, sum: crc32OfValue(request), outcome });
     // Forgetting has records of its own, so that a restart with a greater `outcomesKept` does not undo it.
-    for (const [id, over] of this.#over) {
-      if (this.#over.size <= this.kept) break;
-      this.#record({ f: 'forget', id, below: over.number + 1 });
+    for (const [id, ended] of this.#ended) {
+      if (this.#ended.size <= this.kept) break;
+      this.#record({ f: 'forget', id, below: ended.number + 1 });
     }
-    always(
-      this.#over.size === due && this.#over.has(request.id),
-      'the log keeps the latest outcomes, and no more',
-    );
+    const keepsLatest = this.#ended.size === expectedSize && this.#ended.has(request.id);
+    always(keepsLatest, 'the log keeps the latest outcomes, and no more');
   }
 
-  /** The outcome of a saga that is over, and not forgotten. */
   outcome(id: string): Outcome | undefined {
-    return this.#over.get(id)?.outcome;
+    return this.#ended.get(id)?.outcome;
   }
 
-  /** Undefined if no saga with this id is remembered. */
   numberOf(id: string): number | undefined {
-    return (this.#open.get(id) ?? this.#over.get(id))?.number;
+    return (this.#open.get(id) ?? this.#ended.get(id))?.number;
   }
 
-  /** Whether the request's id was used with a different request. */
   conflictsWith(request: SagaRequest): boolean {
     const open = this.#open.get(request.id);
     if (open !== undefined) return canonical(open.request) !== canonical(request);
-    const over = this.#over.get(request.id);
-    return over !== undefined && over.sum !== crc32OfValue(request);
+    const ended = this.#ended.get(request.id);
+    return ended !== undefined && ended.sum !== crc32OfValue(request);
   }
 
-  /** Resolves when everything so far would survive a crash. */
   durable(): Promise<void> {
     return this.#state.durable();
   }
@@ -168,7 +154,7 @@ export class SagaLog {
     );
   }
 
-  /** Whether a crash can take back neither the saga's number, nor the horizon that its messages carry. */
+  /** Whether the saga's number and this horizon are durable, so that messages may carry them. */
   mayTell(number: number, horizon: Horizon): boolean {
     return !this.#unsynced.some(
       (record) =>
@@ -193,11 +179,11 @@ export class SagaLog {
   #begin(request: SagaRequest, number: number): OpenSaga {
     const saga: OpenSaga = { request, number, steps: new Map() };
     this.#open.set(request.id, saga);
-    this.#count(number);
+    this.#addNumber(number);
     return saga;
   }
 
-  #count(number: number): void {
+  #addNumber(number: number): void {
     this.#numbers.add(number);
     this.#next = Math.max(this.#next, number + 1);
   }
@@ -209,33 +195,34 @@ export class SagaLog {
     else if (f === 'end-saga') {
       const { number, sum, outcome } = record;
       this.#open.delete(id);
-      this.#over.set(id, { number, sum, outcome });
-      this.#count(number);
+      this.#ended.set(id, { number, sum, outcome });
+      this.#addNumber(number);
     } else {
-      const over = this.#over.get(id);
-      if (over !== undefined) this.#numbers.delete(over.number);
-      this.#over.delete(id);
+      const ended = this.#ended.get(id);
+      if (ended !== undefined) this.#numbers.delete(ended.number);
+      this.#ended.delete(id);
       this.#below = Math.max(this.#below, record.below);
       this.#next = Math.max(this.#next, record.below);
     }
   }
 
-  /** A mistake in the image would otherwise show only after a restart. */
+  /** A bug in the image would otherwise show only after a restart. */
   #checkedImage(): SagaRecord[] {
-    const [image, copy] = [[...this.#image()], new SagaLog(this.#context)];
-    for (const record of image) copy.#apply(record);
-    always(equal(copy.#durablePart(), this.#durablePart()), 'a rewritten journal rebuilds the log of sagas');
+    const image = [...this.#image()];
+    const rebuilt = new SagaLog(this.#context);
+    for (const record of image) rebuilt.#apply(record);
+    always(equal(rebuilt.#summary(), this.#summary()), 'a rewritten journal rebuilds the log of sagas');
     return image;
   }
 
-  #durablePart(): Json {
+  #summary(): Json {
     const open = [...this.#open.values()].map(({ request, number, steps }) => [request, number, [...steps]]);
-    return [this.#next, this.#below, this.#numbers.size, open, [...this.#over]];
+    return [this.#next, this.#below, this.#numbers.size, open, [...this.#ended]];
   }
 
   *#image(): Iterable<SagaRecord> {
     yield { f: 'forget', id: '', below: this.#below };
-    for (const [id, over] of this.#over) yield { f: 'end-saga', id, ...over };
+    for (const [id, ended] of this.#ended) yield { f: 'end-saga', id, ...ended };
     for (const [id, { request, number, steps }] of this.#open) {
       yield { f: 'begin-saga', id, number, request };
       for (const [step, state] of steps) yield { f: 'transaction', id, step, state };
@@ -244,8 +231,8 @@ export class SagaLog {
 }
 
 function recordOf(record: Json): SagaRecord {
-  const fields = ['begin-saga', 'transaction', 'end-saga', 'forget'];
-  if (isJsonObject(record) && typeof record['f'] === 'string' && fields.includes(record['f'])) {
+  const kinds = ['begin-saga', 'transaction', 'end-saga', 'forget'];
+  if (isJsonObject(record) && typeof record['f'] === 'string' && kinds.includes(record['f'])) {
     return record as SagaRecord;
   }
   throw unknownRecord(FILE, record);

@@ -1,5 +1,5 @@
 /**
- * A service: does and undoes single steps of sagas, each exactly once. Both forms of sagas use it. Each method decides
+ * A service does and undoes single steps of sagas, each exactly once, for both forms of sagas. Each method decides
  * and records synchronously, so no other request can come between the two. Its caller waits until the record is durable
  * before it answers.
  *
@@ -51,7 +51,7 @@ export class Service {
     if (this.#isForgotten(command)) return this.#refusal(command, 'forgotten');
     const known = this.answered(command, step);
     if (known !== undefined) return known;
-    const why = this.#obstacle(command);
+    const why = this.#reasonToRefuse(command);
     sometimes(why?.startsWith('taken') === true, 'an id reaches a service from two nodes');
     if (why !== undefined && sure) return undefined;
     const entry = why === undefined ? this.#entry(command, 'done', add) : this.#refusal(command, why);
@@ -60,10 +60,7 @@ export class Service {
     return entry;
   }
 
-  /**
-   * Undoes the step if it was done. Otherwise refuses it in advance: the orchestrator may have given up waiting, and
-   * the step may still be on its way.
-   */
+  /** Undoes the step if it was done. Otherwise refuses it in advance, because it may still be on its way. */
   compensate(command: UndoCommand, extra: ExtraChange = noExtra): Entry {
     const { transaction, why } = command;
     if (this.#isForgotten(command)) return this.#refusal(command, 'forgotten');
@@ -79,7 +76,6 @@ export class Service {
     return entry;
   }
 
-  /** The earlier answer to this step, if any. */
   protected answered(saga: SagaName, step: string): Entry | undefined {
     return this.ledger.latest(saga, step);
   }
@@ -107,7 +103,8 @@ export class Service {
   #entry(command: StepCommand | UndoCommand, kind: Entry['kind'], add: number): Entry {
     const { saga, origin, number, transaction } = command;
     const { step, item } = transaction;
-    const [left, clock] = [this.ledger.amount(item) + add, this.ledger.after(command.clock)];
+    const left = this.ledger.amount(item) + add;
+    const clock = this.ledger.after(command.clock);
     return { kind, saga, origin, number, step, item, add, left, clock };
   }
 
@@ -120,11 +117,11 @@ export class Service {
     this.#context.log.info('step', { saga, step, kind, clock });
   }
 
-  /** Why the step cannot be done now. */
-  #obstacle(command: StepCommand): string | undefined {
+  #reasonToRefuse(command: StepCommand): string | undefined {
     const { item, add } = command.transaction;
-    const rival = command.sure ? undefined : this.ledger.rivalOf(command);
-    if (rival !== undefined) return `taken: "id" belongs to a saga at ${rival}, so ask there for its outcome`;
+    const otherOrigin = command.sure ? undefined : this.ledger.conflictingOrigin(command);
+    if (otherOrigin !== undefined)
+      return `taken: "id" belongs to a saga at ${otherOrigin}, so ask there for its outcome`;
     const holder = this.holder(item);
     if (holder !== undefined && holder !== keyOf(command)) return `locked: ${item}`;
     return this.ledger.amount(item) + add < 0 ? `not enough: ${item}` : undefined;

@@ -1,9 +1,7 @@
 /**
- * Steps as functions, and the retries around them. The user's own steps and those at the ledgers have the same form, so
- * the workloads test the code that runs both.
- *
- * An attempt that throws or takes too long tells us nothing: the service behind it may have acted, or may still act.
- * Only a result or a `Refusal` is an answer.
+ * Steps as functions, and the retries around them. Only a result or a `Refusal` is an answer. After any other error or
+ * a timeout, the step may have taken effect, or may still do so. Built-in steps have the same form as the user's steps,
+ * so the workloads test the code that runs both.
  */
 import { messageOf } from '../../harness/base/errors.ts';
 import { received, type Json, type JsonObject } from '../../harness/base/json.ts';
@@ -40,7 +38,6 @@ export interface SagaStep<Call extends StepCall = StepCall> {
   readonly timeoutMs?: number;
 }
 
-/** How the attempts of one function ended. */
 export type Ending =
   | { readonly is: 'done'; readonly result: Json }
   | { readonly is: 'refused' | 'abandoned'; readonly why: string };
@@ -49,7 +46,7 @@ export interface Task {
   /** Names the task in the log. `at` also names it in reasons. */
   readonly about: JsonObject & { readonly at: string };
   readonly timeoutMs: number;
-  /** True if an attempt repeats its own messages and ends at its limit, so that it needs no timer here. */
+  /** True if an attempt repeats its own messages and enforces its own time limit, so that it needs no timer here. */
   readonly keepsTime: boolean;
   /** If false, `timeoutMs` limits only single attempts. */
   readonly mayAbandon: boolean;
@@ -67,7 +64,6 @@ const GAP_MS = { first: 100, longest: 5000 };
 const RESULT_BYTES_MAX = 16 * 1024;
 const WHY_LENGTH_MAX = 2000;
 
-/** An attempt's time is up. */
 export const TIMED_OUT = new Error('timed out');
 
 export function isTimeout(ms: unknown): ms is number {
@@ -78,37 +74,36 @@ export function isTimeout(ms: unknown): ms is number {
 export async function persist({ clock, timers, log }: NodeContext, task: Task): Promise<Ending> {
   const { about, timeoutMs, mayAbandon, mayRefuse } = task;
   const begun = clock.monotonic();
-  // An attempt that cannot be abandoned gets twice the time after each time-out, so that a slow service gets to answer.
-  let patienceMs = task.keepsTime ? Infinity : timeoutMs;
+  // An attempt that cannot be abandoned gets twice the time after each timeout, so that a slow service gets to answer.
+  let attemptMs = task.keepsTime ? Infinity : timeoutMs;
   for (let factor = 1; ; factor *= 2) {
     const start = clock.monotonic();
-    const limitMs = mayAbandon ? Math.max(1, timeoutMs - (start - begun)) : patienceMs;
+    const limitMs = mayAbandon ? Math.max(1, timeoutMs - (start - begun)) : attemptMs;
     try {
-      return { is: 'done', result: resultOf(await within(timers, limitMs, task)) };
+      return { is: 'done', result: copyResult(await attemptOnce(timers, limitMs, task)) };
     } catch (thrown) {
       const error = shortened(messageOf(thrown), WHY_LENGTH_MAX);
       if (thrown instanceof Refusal && mayRefuse) return { is: 'refused', why: error };
       log.warn('attempt-failed', { ...about, error });
       const now = clock.monotonic();
       const next = Math.max(now, start + Math.min(GAP_MS.first * factor, GAP_MS.longest));
-      if (mayAbandon && (thrown === TIMED_OUT || next >= begun + timeoutMs))
-        return { is: 'abandoned', why: `no answer: ${about.at}${thrown === TIMED_OUT ? '' : ` (${error})`}` };
-      if (thrown === TIMED_OUT) patienceMs = Math.min(2 * patienceMs, TIMEOUT_MS_MAX);
+      const hasTimedOut = thrown === TIMED_OUT;
+      if (mayAbandon && (hasTimedOut || next >= begun + timeoutMs))
+        return { is: 'abandoned', why: `no answer: ${about.at}${hasTimedOut ? '' : ` (${error})`}` };
+      if (hasTimedOut) attemptMs = Math.min(2 * attemptMs, TIMEOUT_MS_MAX);
       if (next > now) await pause(timers, next - now);
     }
   }
 }
 
 /** One attempt. It rejects when its time is up, even if the function ignores the signal. */
-async function within(timers: NodeTimers, limitMs: number, task: Task): Promise<unknown> {
+async function attemptOnce(timers: NodeTimers, limitMs: number, task: Task): Promise<unknown> {
   const controller = new AbortController();
   if (task.keepsTime) return task.attempt(controller.signal, limitMs);
-  let cancel = (): void => undefined;
-  const late = new Promise<never>((_, reject) => {
-    cancel = timers.after(limitMs, () => {
-      reject(TIMED_OUT);
-      controller.abort(TIMED_OUT);
-    });
+  const { promise: late, reject } = Promise.withResolvers<never>();
+  const cancel = timers.after(limitMs, () => {
+    reject(TIMED_OUT);
+    controller.abort(TIMED_OUT);
   });
   try {
     return await Promise.race([late, task.attempt(controller.signal, limitMs)]);
@@ -118,7 +113,7 @@ async function within(timers: NodeTimers, limitMs: number, task: Task): Promise<
 }
 
 /** A copy of the value, which must survive the log unchanged. */
-function resultOf(value: unknown = null): Json {
+function copyResult(value: unknown = null): Json {
   const flaw = nonJsonPart(value);
   if (flaw !== undefined) throw new Error(`its result must be JSON, and has ${flaw}`);
   if (!fits(value as Json, RESULT_BYTES_MAX))

@@ -1,6 +1,4 @@
-/**
- * Sagas as a target: an orchestrator, three services, and broken variants of both.
- */
+/** Sagas as a target: an orchestrator, three services, and broken variants of both. */
 import { requestsIn } from '../../checkers/commit/saga/evidence.ts';
 import { progress } from '../../checkers/replication/progress.ts';
 import { pairCalls } from '../../harness/history/operation.ts';
@@ -9,10 +7,9 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import type { Need } from '../../harness/run/target/claim.ts';
 import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { logged, noNodeFails, progressOf, narrowTo, safe, variantsBeside } from '../lib/claims.ts';
-import { transfer } from '../workloads/transfer.ts';
+import { OPENING_BALANCE, transfer } from '../workloads/transfer.ts';
 import { trip, tripByEvents } from '../workloads/trip.ts';
 import { plans } from '../workloads/saga-plans.ts';
-import { OPENING_BALANCE } from '../workloads/transfer.ts';
 import { client } from './client.ts';
 import { OUTCOMES_KEPT } from './saga-log.ts';
 
@@ -48,9 +45,10 @@ const readDuringTransfer: Need = {
     for (const { invoke, completion } of pairCalls(history)) {
       if (completion === undefined || (invoke.f !== 'read' && invoke.f !== 'transfer')) continue;
       const other = invoke.f === 'read' ? 'transfer' : 'read';
-      const [own, rivals] = [invoke.f, other].map((f) => canonical([f, invoke.key ?? null]));
-      if (invoke.index < (ends.get(rivals) ?? 0)) return true;
-      ends.set(own, Math.max(completion.index, ends.get(own) ?? 0));
+      const slot = canonical([invoke.f, invoke.key ?? null]);
+      const otherSlot = canonical([other, invoke.key ?? null]);
+      if (invoke.index < (ends.get(otherSlot) ?? 0)) return true;
+      ends.set(slot, Math.max(completion.index, ends.get(slot) ?? 0));
     }
     return false;
   },

@@ -16,7 +16,6 @@ import { LeaderSearch } from '../lib/replicated-log/leader-search.ts';
 import { Exchange, Stuck, type Answer, type Memory } from './exchange.ts';
 import type { Summary } from './machine.ts';
 
-/** Pause before the client asks again whether jobs have ended. */
 const POLL_MS = 100;
 const FULL = 'queue-full';
 
@@ -62,8 +61,8 @@ async function submit(exchange: Exchange, { inMs, ...submission }: Submission): 
 }
 
 async function run(exchange: Exchange, submission: Submission): Promise<Json> {
-  // A client that is new or has rested knows an old index, and perhaps a leader that is gone. Its submission would get
-  // no answer there, then be `outdated`, and could not safely be sent again. A read renews the index and the leader.
+  // A new or idle client knows an old index, and perhaps a leader that is gone. Its submission would get no response,
+  // then be `outdated`, and could not safely be sent again. A read first renews the index and the leader.
   await exchange.need('summary');
   const accepted = await submitWithRoom(exchange, submission);
   for (;;) {
@@ -74,7 +73,7 @@ async function run(exchange: Exchange, submission: Submission): Promise<Json> {
   }
 }
 
-/** Works off other jobs while the queue is full, because after the faults no other client does. */
+/** Completes other jobs while the queue is full, because after the faults no other client does. */
 async function submitWithRoom(exchange: Exchange, submission: Submission): Promise<JsonObject> {
   for (let count = 0; ; count++) {
     const { error, value } = await exchange.command(...requestFor(submission));
@@ -102,33 +101,33 @@ async function work(exchange: Exchange, { token, holdMs, extend = false, end }: 
   return { ...worked, accepted: error === undefined };
 }
 
-/** A refusal is a result too, unless its reason is a full queue, or may be an earlier copy of the request. */
+/** A refusal counts as a result, unless the queue is full, or an earlier copy of the request may have caused it. */
 async function control(exchange: Exchange, request: string, body: JsonObject): Promise<Decided> {
   const answer = await exchange.command(request, body);
   if (answer.error !== undefined && (answer.uncertain || answer.error.startsWith(FULL)))
     throw new Stuck(answer.error);
-  return decided(request, body, answer);
+  return toDecided(request, body, answer);
 }
 
-function decided(request: string, { id, token }: JsonObject, { moment, error }: Answer): Decided {
+function toDecided(request: string, { id, token }: JsonObject, { moment, error }: Answer): Decided {
   return { request, id: (request === 'take' ? token : id) as string, moment, accepted: error === undefined };
 }
 
-/** @param position which of the items, from 0 to below 1 */
-function picked<Item>(items: readonly Item[], position: number, what: string): Item {
+/** Picks an item by its relative position, which is at least 0 and below 1. */
+function pick<Item>(items: readonly Item[], position: number, what: string): Item {
   if (items.length === 0) throw new Stuck(`there is no ${what}`);
   return items[Math.floor(position * items.length)];
 }
 
 async function retry(exchange: Exchange, position: number): Promise<Decided> {
   const { jobs } = (await exchange.need('dead-letters')) as Audit;
-  return control(exchange, 'retry', { id: picked(jobs, position, 'dead letter').id });
+  return control(exchange, 'retry', { id: pick(jobs, position, 'dead letter').id });
 }
 
-/** Plays a network that delivers a copy of an earlier command very late. */
+/** Imitates a network that delivers a copy of an earlier command very late. */
 async function resend(exchange: Exchange, position: number): Promise<Decided> {
-  const [request, body] = picked(exchange.memory.sent, position, 'earlier command');
-  return decided(request, body, await exchange.send(request, body));
+  const [request, body] = pick(exchange.memory.sent, position, 'earlier command');
+  return toDecided(request, body, await exchange.send(request, body));
 }
 
 /** Sends the client's last request of this kind again, with the same id and another priority. */
@@ -136,7 +135,7 @@ async function reuse(exchange: Exchange, request: string): Promise<Decided> {
   const body = exchange.memory.sent.findLast(([path]) => path === request)?.[1];
   if (body === undefined) throw new Stuck(`there is no earlier ${request}`);
   const answer = await exchange.send(request, { ...body, priority: Number(body.priority ?? 0) + 1 });
-  return { ...decided(request, body, answer), reason: answer.error?.split(':')[0] ?? '' };
+  return { ...toDecided(request, body, answer), reason: answer.error?.split(':')[0] ?? '' };
 }
 
 async function inspect(exchange: Exchange): Promise<Inspected> {

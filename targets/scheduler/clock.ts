@@ -1,5 +1,5 @@
 /**
- * The time that a leader writes into its commands. Replicas read no clock, so all see a time-out at the same entry.
+ * The time that a leader writes into its commands. Replicas read no clock, so all see a timeout at the same entry.
  *
  * The time is the leader's wall clock, but it never goes back. After a leader whose clock was ahead, it must not stand
  * still either: no attempt would time out. So it runs at half speed until the wall clock has caught up.

@@ -1,9 +1,9 @@
 /**
- * Decides whether a command takes effect, and what it is answered. Commands name what they are about: a job, an
- * attempt, a token or a schedule. A repeated command is recognised by that name, so clients need no sessions.
+ * Decides whether a command takes effect, and what its response is. Each command names a job, an attempt, a token or a
+ * schedule. A repeated command is recognised by that name, so clients need no sessions.
  *
- * A name is not enough once it is forgotten or used again. So a command can carry `since`, an index that its sender had
- * seen before it first sent the command. If the command might already have had its effect after that, it is refused.
+ * A name can be forgotten or used again. So a command can carry `since`, a log index that its sender had seen before it
+ * first sent the command. The command is refused if an earlier copy could have taken effect after that index.
  */
 import type { Job, Moment, Rule, Spec } from '../../checkers/computation/scheduler/records.ts';
 import { equal, type Json, type JsonObject } from '../../harness/base/json.ts';
@@ -15,7 +15,6 @@ const SCHEDULES_MAX = 1000;
 /** The most attempts and revivals in one record. With the longest errors, the record still fits into an answer. */
 const HISTORY_MAX = 300;
 
-/** A worker's message about its attempt. */
 type Report = { readonly id: string; readonly attempt: number } & (
   | { readonly f: 'extend' }
   | { readonly f: 'ack'; readonly effect: Json }
@@ -31,7 +30,6 @@ export type QueueCommand =
   | { readonly f: 'tick' }
   | Report;
 
-/** The job in the answer to `take`. */
 export type Assignment = { readonly id: string; readonly attempt: number } & Pick<
   Spec,
   'input' | 'visibilityMs' | 'function' | 'deadlineMs'
@@ -77,7 +75,7 @@ export class Execution {
     return this.#since < index;
   }
 
-  /** Whether a repeated `take` gets its attempt again. Any other worker would do work that cannot count. */
+  /** Whether a repeated `take` gets its attempt again. If the attempt has ended, its work could no longer count. */
   protected isStillHeld({ job, attempt }: Taken, functions: boolean): boolean {
     return attempt.state === 'running' && functions === (job.spec.function !== null);
   }
@@ -105,20 +103,7 @@ export class Execution {
 
   #report(job: Job, report: Report): Decision {
     const attempt = this.#jobs.attemptOf(job, report.attempt);
-    if (attempt?.state !== 'running') {
-      const state = attempt?.state ?? 'not begun';
-      const isRepeated =
-        (report.f === 'ack' && state === 'committed') || (report.f === 'fail' && state === 'failed');
-      sometimes(isRepeated, 'a report is repeated');
-      sometimes(
-        report.f === 'ack' && job.state === 'running',
-        'a slow worker reports while its successor runs',
-      );
-      const has = state === 'cancelled' ? 'was' : 'has';
-      return isRepeated
-        ? {}
-        : `stale-attempt: attempt ${report.attempt} of ${JSON.stringify(job.id)} ${has} ${state}`;
-    }
+    if (attempt?.state !== 'running') return answerLateReport(job, report, attempt?.state ?? 'not begun');
     if (report.f === 'ack') this.#jobs.commit({ job, attempt }, report.effect, this.#now);
     else if (report.f === 'fail') this.#jobs.abandon({ job, attempt }, 'failed', report.error, this.#now);
     else this.#jobs.hide({ job, attempt }, this.#now);
@@ -137,8 +122,8 @@ export class Execution {
     const { id, spec, state, attempts, revivals, ended } = job;
     if (state !== 'dead' || ended === null) return `not-dead: ${JSON.stringify(id)} is ${state}`;
     if (this.isOlderThan(ended.index)) return OUTDATED;
-    const isWornOut = attempts.length + revivals.length + 1 + spec.attemptsMax > HISTORY_MAX;
-    const obstacle = isWornOut ? 'it was sent back too often' : this.#jobs.obstacleOf(job);
+    const isHistoryFull = attempts.length + revivals.length + 1 + spec.attemptsMax > HISTORY_MAX;
+    const obstacle = isHistoryFull ? 'it was sent back too often' : this.#jobs.obstacleOf(job);
     if (obstacle !== undefined) return `cannot-run: ${JSON.stringify(id)} stays dead, because ${obstacle}`;
     if (!this.#jobs.ledger.hasRoom) return FULL;
     this.#jobs.revive(job, ended, this.#now);
@@ -146,14 +131,14 @@ export class Execution {
   }
 
   #schedule(id: string, rule: Rule): Decision {
-    let schedule = this.#schedules.byId.get(id);
-    if (schedule?.ended !== null) {
-      if (this.isOlderThan(schedule?.ended.index ?? this.#schedules.forgottenUpTo)) return OUTDATED;
-      if (this.#schedules.activeCount >= SCHEDULES_MAX)
-        return `queue-full: there are ${SCHEDULES_MAX} schedules; remove one first`;
-      schedule = this.#schedules.submit(id, rule, this.#now);
-    } else if (!equal(schedule.rule, rule)) return idInUse(id);
-    return { submitted: schedule.submitted, next: schedule.next };
+    const known = this.#schedules.byId.get(id);
+    if (known?.ended === null)
+      return equal(known.rule, rule) ? { submitted: known.submitted, next: known.next } : idInUse(id);
+    if (this.isOlderThan(known?.ended.index ?? this.#schedules.forgottenUpTo)) return OUTDATED;
+    if (this.#schedules.activeCount >= SCHEDULES_MAX)
+      return `queue-full: there are ${SCHEDULES_MAX} schedules; remove one first`;
+    const { submitted, next } = this.#schedules.submit(id, rule, this.#now);
+    return { submitted, next };
   }
 
   #unschedule(id: string): Decision {
@@ -163,6 +148,16 @@ export class Execution {
     if (schedule.ended === null) this.#schedules.end(schedule, this.#now);
     return { occurred: schedule.occurred };
   }
+}
+
+/** Answers a report about an attempt that is not running. The repetition of an accepted report succeeds again. */
+function answerLateReport(job: Job, { f, attempt }: Report, state: string): Decision {
+  const isRepeated = (f === 'ack' && state === 'committed') || (f === 'fail' && state === 'failed');
+  sometimes(isRepeated, 'a report is repeated');
+  sometimes(f === 'ack' && job.state === 'running', 'a slow worker reports while its successor runs');
+  if (isRepeated) return {};
+  const verb = state === 'cancelled' ? 'was' : 'has';
+  return `stale-attempt: attempt ${attempt} of ${JSON.stringify(job.id)} ${verb} ${state}`;
 }
 
 function assignmentOf({ job: { id, spec }, attempt: { attempt } }: Taken): Assignment {

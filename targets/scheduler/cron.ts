@@ -41,7 +41,8 @@ export function nextOccurrence(expression: string, after: number): number | null
   // As in every cron, if both day and weekday are restricted, a date has to match only one of them.
   const needsBoth = texts[3].startsWith('*') || texts[5].startsWith('*');
   const isDay = (date: Date): boolean => {
-    const [day, weekday] = [days.has(date.getUTCDate()), weekdays.has(date.getUTCDay())];
+    const day = days.has(date.getUTCDate());
+    const weekday = weekdays.has(date.getUTCDay());
     return months.has(date.getUTCMonth() + 1) && (needsBoth ? day && weekday : day || weekday);
   };
   let time = startOfNext(MS.second, after);

@@ -11,10 +11,8 @@ const READS = new Set(['job', 'jobs', 'dead-letters', 'schedules', 'summary']);
 /** How many of its commands a client remembers. Enough that the queue has forgotten the oldest. */
 const SENT_MAX = 300;
 
-/** Ends an operation that cannot go on. */
 export class Stuck extends Error {}
 
-/** What a client keeps between its operations. */
 export interface Memory {
   readonly search: LeaderSearch;
   /** The index in the last answer. */
@@ -55,24 +53,25 @@ export class Exchange {
     }
   }
 
-  /** Ends the operation if the queue refuses the request. */
+  /** Returns the value of the response, and ends the operation if the queue refuses the request. */
   async need(path: string, body: JsonObject = {}): Promise<JsonObject> {
     const { error, value } = await (READS.has(path) ? this.send(path, body) : this.command(path, body));
     if (error !== undefined) throw new Stuck(error);
     return value;
   }
 
-  /** Sends a command, with a newer `since` if no copy of it can have had an effect. A second `take` does no harm. */
+  /** Sends a command. If it is refused as `outdated`, sends it again with a newer `since`, provided that is safe. */
   async command(path: string, fields: JsonObject): Promise<Answer> {
     const { memory } = this;
     for (;;) {
       const body = { ...fields, since: memory.since };
       const answer = await this.send(path, body);
-      if (answer.error === undefined && path !== 'extend' && answer.value.job !== null) {
-        if (memory.sent.push([path, body]) > SENT_MAX) memory.sent.shift();
-      }
-      if (answer.error?.startsWith('outdated') !== true || (answer.uncertain && path !== 'take'))
-        return answer;
+      const isWorthResending = answer.error === undefined && path !== 'extend' && answer.value.job !== null;
+      if (isWorthResending) memory.sent.push([path, body]);
+      if (memory.sent.length > SENT_MAX) memory.sent.shift();
+      // An earlier copy may have taken effect if the answer is uncertain, but a second `take` does no harm.
+      const isSafeToRepeat = !answer.uncertain || path === 'take';
+      if (answer.error?.startsWith('outdated') !== true || !isSafeToRepeat) return answer;
     }
   }
 

@@ -6,7 +6,7 @@ import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeFunction, NodeFunctions } from '../../harness/node/program.ts';
 import type { Assignment } from './commands.ts';
 import { shortened } from '../lib/user-values.ts';
-import { flawOf } from './values.ts';
+import { findFlaw } from './values.ts';
 
 /** An error quotes at most this many characters of the input, and of the reason. */
 const QUOTED_MAX = 300;
@@ -28,13 +28,12 @@ export function nodeFunctionOf(run: JobFunction): NodeFunction {
     const effect: unknown = run(input as never, { id, attempt });
     // A promise that rejects later would end the thread.
     if (effect instanceof Promise) effect.catch(() => undefined);
-    const flaw = flawOf(effect);
+    const flaw = findFlaw(effect);
     if (flaw === undefined) return { value: { effect: effect as Json } };
     return { value: { error: `must return plain JSON, but returned ${flaw}` } };
   };
 }
 
-/** Runs a job's function. Returns the request that reports the result. */
 export async function perform(
   functions: NodeFunctions,
   job: Assignment,

@@ -1,7 +1,4 @@
-/**
- * A binary heap. With it, the cost of a command grows only with the logarithm of the number of waiting jobs. Items are
- * not removed from its middle. They go stale, and are swept out whenever the heap has doubled.
- */
+/** A binary heap. Items are not removed from its middle: they go stale, and are swept out when the heap has doubled. */
 import { rarely } from '../../harness/node/assertions.ts';
 
 const SWEEP_MIN = 128;
@@ -18,7 +15,7 @@ export class Heap<Item> {
     this.#isLive = isLive;
   }
 
-  /** It may be stale. */
+  /** The first item, which may be stale. */
   get first(): Item | undefined {
     return this.#items.at(0);
   }

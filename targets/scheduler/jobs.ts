@@ -1,9 +1,8 @@
 /**
  * The states of jobs. A job is `blocked` until its dependencies are done, `delayed` until its time, and then `ready`. A
- * worker's request makes it `running`, which only hides it: unless that attempt commits, the job is delayed again, or
- * `dead` after its last attempt. So a job can run several times, even in two workers at once. It has one effect,
- * because the command that stores the effect also ends the job, and only the running attempt can send it. A `cancelled`
- * job has none, because cancelling ends the running attempt.
+ * worker's request makes it `running`. Unless that attempt commits, the job is delayed again, or `dead` after its last
+ * attempt. So a job can run several times, even in two workers at once. It still has only one effect, because the
+ * command that stores the effect also ends the job, and only the running attempt can send that command.
  *
  * The ledger is the whole state. Everything else here is an index, which `restore` rebuilds.
  */
@@ -14,7 +13,7 @@ import { shortened } from '../lib/user-values.ts';
 import { Heap } from './heap.ts';
 import { attemptsUsed, type Ledger } from './ledger.ts';
 
-/** A full queue keeps this many characters of an error. They fit into the room that the attempt has reserved. */
+/** A full queue keeps this many characters of an error. They fit into the bytes that the attempt has reserved. */
 const SHORT_ERROR_LENGTH = 50;
 
 /** A job's timer. It is stale if the job has changed since. */
@@ -31,8 +30,8 @@ export class Jobs {
     (a, b) => a.at - b.at || a.job.number - b.job.number,
     ({ at, job }) => at === job.dueAt && (job.state === 'delayed' || job.state === 'running'),
   );
-  readonly #forWorkers = this.#readyHeap();
-  readonly #forNodes = this.#readyHeap();
+  readonly #readyForWorkers = this.#readyHeap();
+  readonly #readyForNodes = this.#readyHeap();
 
   constructor(ledger: Ledger) {
     this.ledger = ledger;
@@ -44,7 +43,7 @@ export class Jobs {
 
   /** Whether a node's built-in worker would get a job if it asked with this token. */
   hasFunctionFor(token: string): boolean {
-    return this.#forNodes.first !== undefined || this.#byToken.has(token);
+    return this.#readyForNodes.first !== undefined || this.#byToken.has(token);
   }
 
   get(id: string): Job | undefined {
@@ -75,23 +74,22 @@ export class Jobs {
       ended: null,
     };
     this.restore(job);
-    this.#review(job, now);
+    this.#checkDependencies(job, now);
     return job;
   }
 
-  /** Adds a record, and enters it into all indexes. */
   restore(job: Job): void {
     this.ledger.enter(job);
-    for (const attempt of job.attempts) this.#remember({ job, attempt });
+    for (const attempt of job.attempts) this.#indexToken({ job, attempt });
     for (const id of job.unmet.filter((each) => this.#dependency(job, each) !== undefined))
-      this.#dependents.set(id, (this.#dependents.get(id) ?? new Set<Job>()).add(job));
+      this.#dependents.getOrInsert(id, new Set()).add(job);
     this.enqueue(job);
   }
 
   /** Compares the indexes with the records. */
   audit(): void {
     this.ledger.audit();
-    const ready = new Set([...this.#forWorkers.live, ...this.#forNodes.live]);
+    const ready = new Set([...this.#readyForWorkers.live, ...this.#readyForNodes.live]);
     const timed = new Set(this.#alarms.live.map(({ job }) => job));
     const tokens = new Set<string | null>();
     for (const job of this.ledger.byId.values()) {
@@ -103,10 +101,8 @@ export class Jobs {
       for (const { token } of attempts) tokens.add(token);
     }
     tokens.delete(null);
-    always(
-      tokens.size === this.#byToken.size,
-      'the queue knows the tokens of exactly the jobs that it remembers',
-    );
+    const knowsTokens = tokens.size === this.#byToken.size;
+    always(knowsTokens, 'the queue knows the tokens of exactly the jobs that it remembers');
   }
 
   /** Forgets the ended jobs that exceed the limits, with their tokens, and returns them. */
@@ -125,7 +121,7 @@ export class Jobs {
     for (;;) {
       const job = this.#alarms.pop(({ at }) => at <= now.time)?.job;
       if (job === undefined) return;
-      if (job.state === 'delayed') this.#move(job, 'ready');
+      if (job.state === 'delayed') this.#setState(job, 'ready');
       else {
         const attempt = job.attempts[job.attempts.length - 1];
         const error = `the worker was silent for ${job.spec.visibilityMs} ms`;
@@ -136,7 +132,7 @@ export class Jobs {
 
   /** Starts an attempt of the most urgent job. */
   take(functions: boolean, token: string | null, now: Moment): Taken | undefined {
-    const job = (functions ? this.#forNodes : this.#forWorkers).pop();
+    const job = (functions ? this.#readyForNodes : this.#readyForWorkers).pop();
     if (job === undefined) return undefined;
     always(job.attempts.at(-1)?.state !== 'running', 'a job has one running attempt', { id: job.id });
     const attempt: Attempt = {
@@ -150,7 +146,7 @@ export class Jobs {
     };
     job.attempts.push(attempt);
     const taken = { job, attempt };
-    this.#remember(taken);
+    this.#indexToken(taken);
     this.hide(taken, now);
     return taken;
   }
@@ -160,11 +156,11 @@ export class Jobs {
     return job.attempts.at(number - 1);
   }
 
-  /** Gives a running attempt its full visibility time-out from now. */
+  /** Gives a running attempt its full visibility timeout from now. */
   hide({ job, attempt }: Taken, now: Moment): void {
     attempt.renewedAt = now.time;
     job.dueAt = now.time + job.spec.visibilityMs;
-    this.#move(job, 'running');
+    this.#setState(job, 'running');
   }
 
   commit({ job, attempt }: Taken, effect: Json, now: Moment): void {
@@ -175,27 +171,25 @@ export class Jobs {
     this.#end(job, 'done', null, now);
     for (const dependent of this.#dependents.get(job.id) ?? [])
       dependent.unmet = dependent.unmet.filter((id) => id !== job.id);
-    this.#reviewDependents(job, now);
+    this.#checkDependents(job, now);
     this.#dependents.delete(job.id);
   }
 
-  /** Ends a running attempt without an effect. */
   abandon({ job, attempt }: Taken, state: 'failed' | 'expired', error: string, now: Moment): void {
     attempt.state = state;
     attempt.error = error;
     attempt.ended = now;
     if (attemptsUsed(job) < job.spec.attemptsMax) {
       if (!this.ledger.hasRoom) attempt.error = shortened(error, SHORT_ERROR_LENGTH);
-      // The queue can notice an expiry late. The pause still counts from the time-out.
+      // The queue can notice an expiry late. The pause still counts from the timeout.
       job.dueAt = Math.min(job.dueAt, now.time) + this.backoffMs(job);
-      this.#move(job, 'delayed');
+      this.#setState(job, 'delayed');
       return;
     }
     this.#end(job, 'dead', `attempt ${attemptsUsed(job)} of ${job.spec.attemptsMax} ${state}: ${error}`, now);
-    this.#reviewDependents(job, now);
+    this.#checkDependents(job, now);
   }
 
-  /** Ends an open job, and its running attempt. */
   cancel(job: Job, now: Moment): void {
     const attempt = job.attempts.at(-1);
     if (attempt?.state === 'running') {
@@ -203,17 +197,17 @@ export class Jobs {
       attempt.ended = now;
     }
     this.#end(job, 'cancelled', null, now);
-    this.#reviewDependents(job, now);
+    this.#checkDependents(job, now);
   }
 
-  /** Sends a dead letter back. The numbers of its attempts go on, so its earlier workers stay fenced. */
+  /** Requeues a dead letter. The numbering of its attempts continues, so its earlier workers stay fenced. */
   revive(job: Job, died: Moment, now: Moment): void {
     sometimes(job.unmet.length > 0, 'a dead letter is sent back to wait for its dependency');
     job.revivals.push({ died, at: now, attempts: job.attempts.length });
     if (job.attempts.length > 0) job.dueAt = now.time;
     job.error = job.ended = null;
-    this.#move(job, 'blocked');
-    this.#review(job, now);
+    this.#setState(job, 'blocked');
+    this.#checkDependencies(job, now);
   }
 
   /** Why a job cannot run: one of its dependencies will not be done. */
@@ -238,32 +232,33 @@ export class Jobs {
     return unmet.length === 0;
   }
 
-  /** Puts a job into the index for its state. A running job stays in the queue, where it waits for its time-out. */
+  /** Puts a job into the index for its state. A running job stays in the queue, where it waits for its timeout. */
   protected enqueue(job: Job): void {
-    if (job.state === 'ready') (job.spec.function === null ? this.#forWorkers : this.#forNodes).push(job);
+    if (job.state === 'ready')
+      (job.spec.function === null ? this.#readyForWorkers : this.#readyForNodes).push(job);
     if (job.state === 'delayed' || job.state === 'running') this.#alarms.push({ at: job.dueAt, job });
   }
 
-  /** A younger job with this id has only reused the id of a forgotten dependency. */
+  /** Undefined if the dependency is forgotten, even if a later job has reused its id. */
   #dependency({ number }: Job, id: string): Job | undefined {
     const job = this.get(id);
     return job !== undefined && job.number < number ? job : undefined;
   }
 
   /** Unblocks a job whose dependencies are done. If one of them ended otherwise, the job dies. */
-  #review(job: Job, now: Moment): void {
+  #checkDependencies(job: Job, now: Moment): void {
     const obstacle = this.obstacleOf(job);
     if (obstacle !== undefined) this.#end(job, 'dead', obstacle, now);
-    else if (this.isUnblocked(job)) this.#move(job, 'delayed');
+    else if (this.isUnblocked(job)) this.#setState(job, 'delayed');
   }
 
   /** Reviews the jobs that depend on an ended job. No recursion: a chain can be deeper than the call stack. */
-  #reviewDependents(first: Job, now: Moment): void {
+  #checkDependents(first: Job, now: Moment): void {
     const ended = [first];
     for (const { id } of ended) {
       for (const job of this.#dependents.get(id) ?? []) {
         if (job.state !== 'blocked') continue;
-        this.#review(job, now);
+        this.#checkDependencies(job, now);
         if (job.ended !== null) ended.push(job);
       }
     }
@@ -272,16 +267,16 @@ export class Jobs {
   #end(job: Job, state: Job['state'], error: string | null, now: Moment): void {
     job.error = error;
     job.ended = now;
-    this.#move(job, state);
+    this.#setState(job, state);
   }
 
-  #move(job: Job, state: Job['state']): void {
+  #setState(job: Job, state: Job['state']): void {
     job.state = state;
     this.ledger.enter(job);
     this.enqueue(job);
   }
 
-  #remember(taken: Taken): void {
+  #indexToken(taken: Taken): void {
     if (taken.attempt.token !== null) this.#byToken.set(taken.attempt.token, taken);
   }
 

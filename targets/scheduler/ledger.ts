@@ -2,7 +2,7 @@
  * The records of jobs, and the rule by which ended ones are forgotten: the oldest go first, beyond a count or a size.
  * Dead letters have a count of their own, so that a stream of successes does not push them out.
  *
- * `forgottenUpTo` is a low-water mark. A request that was first sent after it cannot belong to a forgotten job.
+ * `forgottenUpTo` is the latest log index at which a forgotten job ended. A later request cannot belong to such a job.
  */
 import type { Job, Moment } from '../../checkers/computation/scheduler/records.ts';
 import { textBytes } from '../../harness/base/json.ts';
@@ -12,10 +12,7 @@ import type { Limits } from './options.ts';
 
 /** Covers the fields of a record that are not measured. */
 const FIXED_BYTES = 250;
-/**
- * The room that an open job reserves for each attempt that has not ended. It covers a short token and a short error. A
- * full queue cannot refuse attempts, because they are how it gets empty.
- */
+/** An open job reserves these bytes for each remaining attempt, because a full queue empties only through attempts. */
 const ATTEMPT_BYTES = 300;
 
 type End = { readonly ended: Moment; readonly job: Job };
@@ -45,7 +42,6 @@ export class Ledger {
     return this.#bytes;
   }
 
-  /** Enters a new record, or one whose state has changed. */
   enter(job: Job): void {
     const { id, spec, state, attempts, revivals, effect, error, ended } = job;
     this.#uncount(job);
@@ -61,11 +57,10 @@ export class Ledger {
     if (ended !== null) (state === 'dead' ? this.#dead : this.#finished).push({ ended, job });
   }
 
-  /** Drops the records that exceed the limits, and returns them. */
   trim(): Job[] {
     const { keepJobs, keepDeadLetters, queueBytes } = this.#limits;
     const dropped: Job[] = [];
-    for (let end = this.#surplus(); end !== undefined; end = this.#surplus()) {
+    for (let end = this.#popSurplus(); end !== undefined; end = this.#popSurplus()) {
       const { done, cancelled, dead } = this.counts;
       const isOneTooMany = end.job.state === 'dead' ? dead > keepDeadLetters : done + cancelled > keepJobs;
       always(isOneTooMany || this.#bytes.ended > queueBytes, 'a job is forgotten only beyond a limit');
@@ -76,35 +71,33 @@ export class Ledger {
       dropped.push(end.job);
     }
     const { done, cancelled, dead } = this.counts;
-    always(
-      done + cancelled <= keepJobs && dead <= keepDeadLetters && this.#bytes.ended <= queueBytes,
-      'the ended jobs are within their limits',
-    );
+    const isWithinLimits =
+      done + cancelled <= keepJobs && dead <= keepDeadLetters && this.#bytes.ended <= queueBytes;
+    always(isWithinLimits, 'the ended jobs are within their limits');
     return dropped;
   }
 
-  /** Counts all records afresh. */
   audit(): void {
     const jobs = [...this.byId.values()];
     const byState = Map.groupBy(jobs, ({ state }): string => state);
-    always(
-      Object.entries(this.counts).every(([state, count]) => count === (byState.get(state)?.length ?? 0)),
-      'the counts are those of the records',
+    const countsMatch = Object.entries(this.counts).every(
+      ([state, count]) => count === (byState.get(state)?.length ?? 0),
     );
-    const bytes = [...this.#entries.values()].reduce((sum, entry) => sum + entry.bytes, 0);
+    always(countsMatch, 'the counts are those of the records');
+    const bytes = this.#entries.values().reduce((sum, entry) => sum + entry.bytes, 0);
     always(bytes === this.#bytes.open + this.#bytes.ended, 'the room in use is that of the records');
-    always(
-      jobs.every(({ number }, at) => number < (jobs.at(at + 1)?.number ?? this.marks.nextNumber)),
-      'the numbers of jobs rise in the order of submission',
+    const isSorted = jobs.every(
+      ({ number }, at) => number < (jobs.at(at + 1)?.number ?? this.marks.nextNumber),
     );
+    always(isSorted, 'the numbers of jobs rise in the order of submission');
   }
 
-  #surplus(): End | undefined {
+  #popSurplus(): End | undefined {
     const { keepJobs, keepDeadLetters, queueBytes } = this.#limits;
     if (this.counts.done + this.counts.cancelled > keepJobs) return this.#finished.pop();
     if (this.counts.dead > keepDeadLetters) return this.#dead.pop();
     if (this.#bytes.ended <= queueBytes) return undefined;
-    // The latest result stays. Otherwise dead letters that fill the room would let no client read a result again.
+    // The latest finished job stays. Otherwise, once dead letters fill the space, no client could read a result.
     const isLatest = this.counts.done + this.counts.cancelled <= 1;
     return (isLatest ? this.#dead.pop() : undefined) ?? this.#finished.pop();
   }

@@ -35,10 +35,9 @@ export type Summary = {
 /** Numbers that are cheap to read, and equal at all replicas whose last command has this index. */
 export type Digest = { readonly index: number; readonly numbers: readonly number[] };
 
-/** Takes the entries for the checkers: a record that is forgotten, or a moment at which schedules wait for room. */
-type Tell = (event: 'forgotten' | 'schedules-wait', fields: Forgotten) => void;
+/** Logs an entry for the checkers: a record that is forgotten, or a moment at which schedules wait for room. */
+type LogEvent = (event: 'forgotten' | 'schedules-wait', fields: Forgotten) => void;
 
-/** The classes that broken variants replace. */
 export interface Parts {
   readonly Jobs: typeof Jobs;
   readonly Schedules: typeof Schedules;
@@ -56,15 +55,15 @@ type Saved = {
 export class QueueMachine implements StateMachine {
   readonly #parts: Parts;
   readonly #limits: Limits;
-  readonly #tell: Tell;
+  readonly #log: LogEvent;
   #jobs: Jobs;
   #schedules: Schedules;
   #now: Moment = { index: 0, time: 0 };
 
-  constructor(parts: Parts, limits: Limits, tell: Tell) {
+  constructor(parts: Parts, limits: Limits, log: LogEvent) {
     this.#parts = parts;
     this.#limits = limits;
-    this.#tell = tell;
+    this.#log = log;
     this.#jobs = new parts.Jobs(new Ledger(limits));
     this.#schedules = new parts.Schedules();
   }
@@ -75,20 +74,20 @@ export class QueueMachine implements StateMachine {
     const command = given as QueueCommand & { readonly time: number; readonly since?: number | null };
     always(index > this.#now.index, 'commands are applied once, and in order', { index });
     const now = (this.#now = { index, time: Math.max(this.#now.time, command.time) });
-    const [jobs, schedules] = [this.#jobs, this.#schedules];
+    const jobs = this.#jobs;
+    const schedules = this.#schedules;
     for (const { id, spec } of schedules.advance(now, () => jobs.ledger.hasRoom)) jobs.submit(id, spec, now);
     const mustWait = !jobs.ledger.hasRoom && schedules.isBehind(now);
     sometimes(mustWait, 'a schedule waits for room');
-    if (mustWait) this.#tell('schedules-wait', { moment: now });
+    if (mustWait) this.#log('schedules-wait', { moment: now });
     jobs.advance(now);
-    const outcome = this.#answer(
-      new this.#parts.Execution(jobs, schedules, now, command.since ?? index).decide(command),
-    );
+    const execution = new this.#parts.Execution(jobs, schedules, now, command.since ?? index);
+    const outcome = this.#answer(execution.decide(command));
     // The command may have released jobs whose time has come already.
     jobs.advance(now);
-    for (const job of jobs.forget()) this.#tell('forgotten', { moment: now, job });
+    for (const job of jobs.forget()) this.#log('forgotten', { moment: now, job });
     for (const schedule of schedules.forget(this.#limits.keepSchedules))
-      this.#tell('forgotten', { moment: now, schedule });
+      this.#log('forgotten', { moment: now, schedule });
     return outcome;
   }
 
@@ -105,13 +104,10 @@ export class QueueMachine implements StateMachine {
         const listed = [...byId.values()].filter(({ state }) => query.f === 'jobs' || state === 'dead');
         return this.#page('jobs', listed, query.from, ({ number }) => number);
       }
-      case 'schedules':
-        return this.#page(
-          'schedules',
-          this.#schedules.byId.values(),
-          query.from,
-          ({ submitted }) => submitted.index,
-        );
+      case 'schedules': {
+        const schedules = this.#schedules.byId.values();
+        return this.#page('schedules', schedules, query.from, ({ submitted }) => submitted.index);
+      }
       case 'has-function':
         return { ok: true, value: this.#jobs.hasFunctionFor(query.token) };
       case 'digest':
@@ -126,24 +122,30 @@ export class QueueMachine implements StateMachine {
   #digest(): Digest {
     const { counts, marks, bytes } = this.#jobs.ledger;
     const { byId, activeCount, forgottenUpTo } = this.#schedules;
-    const ofJobs = [...Object.values(counts), marks.nextNumber, marks.forgottenUpTo, bytes.open, bytes.ended];
+    const jobNumbers = [
+      ...Object.values(counts),
+      marks.nextNumber,
+      marks.forgottenUpTo,
+      bytes.open,
+      bytes.ended,
+    ];
     return {
       index: this.#now.index,
-      numbers: [this.#now.time, ...ofJobs, byId.size, activeCount, forgottenUpTo],
+      numbers: [this.#now.time, ...jobNumbers, byId.size, activeCount, forgottenUpTo],
     };
   }
 
   /** Records keep their positions when others are forgotten, so the next page neither skips nor repeats one. */
   #page<Item extends Json>(
     name: string,
-    all: Iterable<Item>,
+    items: Iterable<Item>,
     from: number,
     positionOf: (item: Item) => number,
   ): Outcome {
     sometimes(from > 0, 'a list is read in pages');
     const page: Item[] = [];
     let bytes = 0;
-    for (const item of all) {
+    for (const item of items) {
       if (positionOf(item) < from) continue;
       bytes += textBytes(item) + 1;
       if (page.length === this.#limits.pageRecords || (page.length > 0 && bytes > PIECE_BYTES_MAX))
@@ -153,7 +155,7 @@ export class QueueMachine implements StateMachine {
     return this.#answer({ [name]: page, next: null });
   }
 
-  /** A copy, because later commands can change the records before the answer is sent. */
+  /** Copies the records, because later commands can change them before the answer is sent. */
   #answer(decision: Decision): Outcome & { readonly moment?: Moment } {
     const moment = this.#now;
     if (typeof decision === 'string') return { ok: false, error: decision, moment };
@@ -170,14 +172,12 @@ export class QueueMachine implements StateMachine {
       schedulesForgottenUpTo: this.#schedules.forgottenUpTo,
       schedules: [...this.#schedules.byId.values()],
     } satisfies Saved);
-    // One replica may do this alone, because a snapshot must change nothing.
+    // A search sometimes continues from the snapshot. One replica may do that alone, because it must change nothing.
     if (rarely('go on from a snapshot')) {
       const before = this.#digest();
       this.restore(text);
-      always(equal(before, this.#digest()), 'a snapshot restores the queue', {
-        before,
-        after: this.#digest(),
-      });
+      const after = this.#digest();
+      always(equal(before, after), 'a snapshot restores the queue', { before, after });
     }
     return text;
   }

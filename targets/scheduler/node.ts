@@ -31,12 +31,11 @@ export function schedulerNode(functions: Readonly<Record<string, JobFunction>>):
   return schedulerProgram({}, functions);
 }
 
-/** The node program. Broken variants replace some of its parts. */
 export function schedulerProgram(
   parts: Partial<Parts>,
-  more: Readonly<Record<string, JobFunction>> = {},
+  userFunctions: Readonly<Record<string, JobFunction>> = {},
 ): NodeProgram {
-  const functions = Object.entries<JobFunction>({ sum, ...more });
+  const functions = Object.entries<JobFunction>({ sum, ...userFunctions });
   return {
     functions: Object.fromEntries(functions.map(([name, run]) => [name, nodeFunctionOf(run)])),
     async start(context) {
@@ -53,9 +52,9 @@ export function schedulerProgram(
         }
       }
       const services = new Services(context);
-      const own = { ...services.contextOf('queue'), options: raft };
+      const queueContext = { ...services.contextOf('queue'), options: raft };
       const members = ofVoters([context.id, ...context.peers].toSorted());
-      const replica = new Server(own, await Storage.open(own.disk, members));
+      const replica = new Server(queueContext, await Storage.open(queueContext.disk, members));
       replica.start();
       const requests = services.requestsOf('queue');
       context.clients.serve(withinLimits(requests));

@@ -17,7 +17,7 @@ const OPTIONS = {
   keepDeadLetters: option(count, 10_000),
   /** How many of the schedules that are over it remembers. */
   keepSchedules: option(count, 100),
-  /** The room for the records of open jobs. Ended jobs have as much again. A snapshot must fit into one string. */
+  /** The limit on the records of open jobs, and again on those of ended jobs. A snapshot must fit into one string. */
   queueBytes: option(count, 32 * 2 ** 20),
   /** The most records in one answer. */
   pageRecords: option(count, 500),

@@ -10,7 +10,7 @@ import type { QueueCommand } from './commands.ts';
 import { nextOccurrence } from './cron.ts';
 import type { QueueQuery } from './machine.ts';
 import { shortened } from '../lib/user-values.ts';
-import { flawOf } from './values.ts';
+import { findFlaw } from './values.ts';
 
 const NAME_LENGTH_MAX = 200;
 const ERROR_LENGTH_MAX = 1000;
@@ -42,7 +42,7 @@ export function parsed<Request>(body: JsonObject, parse: (field: Field) => Reque
     const { [name]: value = null } = body;
     if (value === null && otherwise !== undefined) return otherwise;
     if (!setting.accepts(value)) throw new Refusal(`bad-request: "${name}" must be ${setting.expected}`);
-    const flaw = flawOf(value);
+    const flaw = findFlaw(value);
     if (flaw !== undefined) throw new Refusal(`bad-request: "${name}" must not contain ${flaw}`);
     return value as Value;
   });
@@ -55,15 +55,14 @@ export function parsed<Request>(body: JsonObject, parse: (field: Field) => Reque
   );
 }
 
-/** The fields that single jobs and schedules share. */
 function specOf(field: Field, functions: readonly string[]): Spec {
-  const known: Setting = {
+  const knownFunction: Setting = {
     expected: `one of ${functions.join(', ')}`,
     accepts: (value) => functions.some((name) => name === value),
   };
   return {
     input: field('input', anything, null),
-    function: field('function', known, null),
+    function: field('function', knownFunction, null),
     deadlineMs: field('deadlineMs', between(1, DAY_MS), 5000),
     priority: field('priority', between(-1_000_000, 1_000_000), 0),
     visibilityMs: field('visibilityMs', between(10, DAY_MS), 30_000),
@@ -76,7 +75,7 @@ function specOf(field: Field, functions: readonly string[]): Spec {
   };
 }
 
-function cronOf(field: Field): string {
+function parseCron(field: Field): string {
   const cron = field<string>('cron', shortText);
   if (nextOccurrence(cron, 0) === null) throw new Refusal('bad-request: "cron" must name a date that exists');
   return cron;
@@ -102,7 +101,7 @@ export const COMMANDS: Readonly<
   schedule: (field, functions) => ({
     f: 'schedule',
     id: field('id', newId),
-    rule: { cron: cronOf(field), times: field('times', count, null), spec: specOf(field, functions) },
+    rule: { cron: parseCron(field), times: field('times', count, null), spec: specOf(field, functions) },
   }),
   unschedule: (field) => ({ f: 'unschedule', id: field('id', text) }),
   cancel: (field) => ({ f: 'cancel', id: field('id', text) }),

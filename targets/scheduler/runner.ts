@@ -12,13 +12,11 @@ import { perform } from './functions.ts';
 import type { Assignment } from './commands.ts';
 import type { QueueServer } from './server.ts';
 
-/** Time between two polls of the local replica. */
-const LOOK_MS = 50;
-/** Timeout of a request. It is then repeated at the current leader. */
-const ASK_MS = 500;
-/** How often a worker extends its attempt within one visibility time-out. With three, one can be lost. */
+const POLL_MS = 50;
+const TIMEOUT_MS = 500;
+/** How often a worker extends its attempt within one visibility timeout. With three, one can be lost. */
 const EXTENSIONS = 3;
-/** The longest delay of a worker that is slow on purpose. */
+/** A search sometimes delays a function by up to this time. */
 const SLOW_MS_MAX = 400;
 
 export class Runner {
@@ -48,18 +46,18 @@ export class Runner {
     for (;;) {
       const { job, since } = await this.#take();
       const { id, attempt, visibilityMs } = job;
-      const keepHidden = (): (() => void) =>
+      const scheduleExtension = (): (() => void) =>
         timers.after(visibilityMs / EXTENSIONS, () => {
           void this.#ask('extend', { id, attempt, since });
-          cancel = keepHidden();
+          cancel = scheduleExtension();
         });
-      let cancel = keepHidden();
+      let cancel = scheduleExtension();
       if (rarely('start a function late')) await pause(timers, random.between(0, SLOW_MS_MAX));
       failPoint('before-function');
       const [f, report] = await perform(functions, job);
       failPoint('after-function');
       cancel();
-      await this.#insist(f, { ...report, since });
+      await this.#askUntilAnswered(f, { ...report, since });
     }
   }
 
@@ -68,10 +66,10 @@ export class Runner {
     const { id, clock, random, timers } = this.#context;
     const newToken = (): string => `${id}/${Math.floor(clock.wall())}/${random.int(2 ** 30)}`;
     for (let token = newToken(), isFirst = true; ; isFirst = false) {
-      if (!isFirst) await pause(timers, LOOK_MS);
+      if (!isFirst) await pause(timers, POLL_MS);
       if (!this.#replica.hasFunctionFor(token)) continue;
       const since = this.#replica.summary().moment.index;
-      const { value } = await this.#insist('take', { token, functions: true, since });
+      const { value } = await this.#askUntilAnswered('take', { token, functions: true, since });
       sometimes(!isJsonObject(value), 'a worker in a node needs a new token');
       if (!isJsonObject(value)) token = newToken();
       else if (value.job !== null)
@@ -79,16 +77,16 @@ export class Runner {
     }
   }
 
-  async #insist(f: string, body: JsonObject): Promise<JsonObject> {
+  async #askUntilAnswered(f: string, body: JsonObject): Promise<JsonObject> {
     for (;;) {
       const answer = await this.#ask(f, body);
       if (answer !== undefined) return answer;
-      await pause(this.#context.timers, LOOK_MS);
+      await pause(this.#context.timers, POLL_MS);
     }
   }
 
   async #ask(f: string, body: JsonObject): Promise<JsonObject | undefined> {
     const { leader } = this.#replica.status();
-    return typeof leader === 'string' ? this.#calls.ask(leader, { f, body }, ASK_MS) : undefined;
+    return typeof leader === 'string' ? this.#calls.ask(leader, { f, body }, TIMEOUT_MS) : undefined;
   }
 }

@@ -15,10 +15,9 @@ type Occurrence = { readonly id: string; readonly spec: Spec };
 export class Schedules {
   /** In the order of submission. */
   readonly byId = new Map<string, Schedule>();
-  /** A low-water mark, as in ledger.ts. */
+  /** The latest log index at which a forgotten schedule ended. */
   forgottenUpTo = 0;
-  /** The schedules that are over, by id. */
-  readonly #over = new Map<string, { readonly schedule: Schedule; readonly index: number }>();
+  readonly #ended = new Map<string, { readonly schedule: Schedule; readonly index: number }>();
   readonly #replaced: Schedule[] = [];
   readonly #alarms = new Heap<{ readonly at: number; readonly schedule: Schedule }>(
     (a, b) => a.at - b.at || a.schedule.submitted.index - b.schedule.submitted.index,
@@ -35,7 +34,7 @@ export class Schedules {
   }
 
   get activeCount(): number {
-    return this.byId.size - this.#over.size;
+    return this.byId.size - this.#ended.size;
   }
 
   /** Adds a schedule, in place of one with this id that is over. */
@@ -58,7 +57,7 @@ export class Schedules {
   end(schedule: Schedule, now: Moment): void {
     schedule.next = null;
     schedule.ended = now;
-    this.#over.set(schedule.id, { schedule, index: now.index });
+    this.#ended.set(schedule.id, { schedule, index: now.index });
   }
 
   /** The jobs for the occurrences up to now, oldest first. Occurrences wait while the queue has no room. */
@@ -68,7 +67,8 @@ export class Schedules {
       if (alarm === undefined) return;
       const { at, schedule } = alarm;
       const { cron, times, spec } = schedule.rule;
-      schedule.next = ++schedule.occurred === times ? null : nextOccurrence(cron, at);
+      schedule.occurred++;
+      schedule.next = schedule.occurred === times ? null : nextOccurrence(cron, at);
       if (schedule.next === null) this.end(schedule, now);
       else this.#alarms.push({ at: schedule.next, schedule });
       yield { id: `${schedule.id}@${new Date(at).toISOString()}`, spec: { ...spec, at } };
@@ -78,8 +78,8 @@ export class Schedules {
   /** Forgets all but the last schedules that are over. Returns them, and those that were replaced. */
   forget(keep: number): Schedule[] {
     const dropped = this.#replaced.splice(0);
-    if (this.#over.size <= keep) return dropped;
-    const oldestFirst = [...this.#over.values()].sort(
+    if (this.#ended.size <= keep) return dropped;
+    const oldestFirst = [...this.#ended.values()].sort(
       (a, b) => a.index - b.index || a.schedule.submitted.index - b.schedule.submitted.index,
     );
     for (const { schedule, index } of oldestFirst.slice(0, -keep)) {
@@ -87,13 +87,13 @@ export class Schedules {
       this.forgottenUpTo = Math.max(this.forgottenUpTo, index);
       dropped.push(this.#drop(schedule));
     }
-    always(this.#over.size === keep, 'the queue remembers as many schedules as it should');
+    always(this.#ended.size === keep, 'the queue remembers as many schedules as it should');
     return dropped;
   }
 
   #drop(schedule: Schedule): Schedule {
     this.byId.delete(schedule.id);
-    this.#over.delete(schedule.id);
+    this.#ended.delete(schedule.id);
     return schedule;
   }
 }

@@ -13,7 +13,6 @@ import type { QueueQuery, Summary } from './machine.ts';
 import { COMMANDS, parsed, QUERIES } from './requests.ts';
 
 export abstract class QueueServer extends RaftNode {
-  /** The functions that a job can name. */
   protected abstract readonly functionNames: readonly string[];
   private readonly clock = new QueueClock(this.context.clock);
 

@@ -85,7 +85,9 @@ export default defineTarget({
   invariants: {
     'replicas at one command have the same queue': (statuses) => {
       const digests = Object.values(statuses).map(({ digest }) => digest as Digest);
-      return digests.every((one) => equal(one, digests.find(({ index }) => index === one.index) ?? one));
+      return digests.every((digest) =>
+        equal(digest, digests.find(({ index }) => index === digest.index) ?? digest),
+      );
     },
   },
   client,

@@ -5,7 +5,7 @@ import { nonJsonPart } from '../lib/user-values.ts';
 const LENGTH_MAX = 16_384;
 
 /** Why a value cannot be stored, such as "a bigint"; undefined if it can. */
-export function flawOf(value: unknown): string | undefined {
+export function findFlaw(value: unknown): string | undefined {
   const flaw = nonJsonPart(value);
   if (flaw !== undefined) return flaw;
   return JSON.stringify(value).length > LENGTH_MAX ? `more than ${LENGTH_MAX} characters` : undefined;

@@ -4,8 +4,8 @@
  * A later step may depend on an earlier one. So its compensation must come first, while everything that it was built on
  * is still there.
  *
- * This orchestrator ignores the pivot too when it goes back. In the workload `trip`, the pivot is the only later step
- * that can be out of turn.
+ * This orchestrator also abandons and compensates the pivot. In the workload `trip`, the pivot is the only later step
+ * whose compensation can come in the wrong order.
  */
 import { Execution } from '../execution.ts';
 import { sagaProgram } from '../program.ts';

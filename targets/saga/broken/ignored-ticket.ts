@@ -1,5 +1,5 @@
 /**
- * Wrong on purpose: the orchestrator takes every id that it does not remember for a new one.
+ * Wrong on purpose: the orchestrator treats every id that it does not remember as new.
  *
  * It forgets old outcomes, as it must. A late copy of such a request then books the whole trip a second time.
  */

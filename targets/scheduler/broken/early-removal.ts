@@ -1,7 +1,7 @@
 /**
  * Wrong on purpose: a job leaves the queue when a worker takes it.
  *
- * If the worker dies, or the answer never reaches it, no time-out brings the job back.
+ * If the worker dies, or the answer never reaches it, no timeout brings the job back.
  */
 import type { Job } from '../../../checkers/computation/scheduler/records.ts';
 import { Jobs } from '../jobs.ts';

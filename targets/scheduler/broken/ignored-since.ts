@@ -1,5 +1,5 @@
 /**
- * Wrong on purpose: the queue forgets jobs and schedules, and takes every request that it does not know for a new one.
+ * Wrong on purpose: the queue forgets jobs and schedules, and treats every request that it does not know as new.
  *
  * A late copy of a submission runs its job again, and a late copy of a removal stops the schedule's successor.
  */
