@@ -1,6 +1,6 @@
 /**
  * etcd, through its JSON gateway, so it needs no driver: registers with compare-and-set, its lock, watches and
- * leases. The gateway takes keys and values in base64, and gives numbers as texts.
+ * leases. The gateway takes keys and values in base64, and returns numbers as strings.
  */
 import { type Access, type Json, Refusal, defineTarget, service } from 'splitbrain';
 import {
@@ -39,7 +39,7 @@ const lock = outsideLock({
     const { post } = call;
     const { ID: lease } = await post('client', '/v3/lease/grant', { TTL: 1 });
     const { key } = await post<{ key: string }>('client', '/v3/lock/lock', { name: btoa(call.key), lease });
-    // The token is the revision that created the holder's key, which the answer lacks.
+    // The token is the revision that created the holder's key, which the response lacks.
     const entry = await find(call, key);
     if (entry === undefined) throw new Refusal('the lease ended during the wait');
     return { key, revision: Number(entry.create_revision) };

@@ -9,7 +9,7 @@ import { listAppend } from 'splitbrain/workloads';
 type Step = ['r', number, number[] | null] | ['append', number, number];
 type Row = mysql.RowDataPacket & { elements: string };
 
-/** A deadlock, which is also Galera's word for a conflict, and a row that has changed since the snapshot. */
+/** The codes of a deadlock, which Galera also uses for a conflict, and of a row that has changed since the snapshot. */
 const ROLLED_BACK = [1213, 1020];
 
 const READ = 'SELECT elements FROM test.lists WHERE name = ?';
@@ -28,7 +28,7 @@ const START = `
 const open = ({ reach }: NodeAccess<'sql'>): Promise<mysql.Connection> =>
   mysql.createConnection({ ...hostAndPort(reach.sql), user: 'root' });
 
-async function ask(node: NodeAccess<'sql'>, ...statements: string[]): Promise<void> {
+async function runStatements(node: NodeAccess<'sql'>, ...statements: string[]): Promise<void> {
   const connection = await open(node);
   try {
     for (const sql of statements) await connection.query(sql);
@@ -85,10 +85,10 @@ const cluster = (snapshotIsolation: 'ON' | 'OFF') =>
     ],
     env: ({ index, data }) => ({ DATA: `${data}/db`, FIRST: index === 0 ? '--wsrep-new-cluster' : '' }),
     // A node refuses to read a table until it belongs to the cluster.
-    ready: (node) => ask(node, 'SELECT COUNT(*) FROM mysql.db'),
+    ready: (node) => runStatements(node, 'SELECT COUNT(*) FROM mysql.db'),
     readyTimeoutMs: 180_000,
     setup: (node) =>
-      ask(
+      runStatements(
         node,
         'CREATE DATABASE test',
         'CREATE TABLE test.lists (name varchar(100) PRIMARY KEY, elements text)',

@@ -24,7 +24,7 @@ const IMAGE = { debian: ['patroni', 'postgresql', 'python3-etcd', 'etcd-server']
 /** The codes of a serialization failure, of a deadlock, and of a standby's two refusals. */
 const ROLLED_BACK = ['40001', '40P01', '0A000', '25006'];
 
-/** Commits that wait for a standby use up the connections. A standby that rejoins needs those of the superuser. */
+/** Clients get their own role, so that they cannot use up the reserved connections that a rejoining standby needs. */
 const SETUP = `CREATE TABLE lists (name text PRIMARY KEY, elements int[]);
   CREATE ROLE client LOGIN;
   GRANT ALL ON lists TO client`;
@@ -38,7 +38,7 @@ const APPEND =
 const COMMIT = "SELECT pg_logical_emit_message(true, '', ''); COMMIT";
 const IS_STREAMING = "SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'";
 
-/** Patroni stays down on a copy that a kill has interrupted. pg_basebackup writes pg_control last. */
+/** Patroni cannot start on an interrupted copy, so this removes it. pg_basebackup writes pg_control last. */
 const START = '[ -s "$0/global/pg_control" ] || rm -rf "$0"; exec patroni "$1"';
 
 function configure({ id, data, listen, reach, roles }: Placement): object {
@@ -97,7 +97,7 @@ async function open({ reach }: NodeAccess, user: string): Promise<pg.Client> {
 }
 
 /** Runs a statement on a connection of its own, and tells whether it found a row. */
-async function ask(node: NodeAccess, sql: string): Promise<boolean> {
+async function findsRow(node: NodeAccess, sql: string): Promise<boolean> {
   const client = await open(node, 'postgres');
   return (await client.query(sql).finally(() => client.end())).rowCount !== 0;
 }
@@ -109,7 +109,7 @@ async function isPrimary({ request }: NodeAccess): Promise<boolean> {
 /** A standby must replicate, and the primary must have a successor. */
 async function requireReady(node: NodeAccess): Promise<void> {
   if (!(await isPrimary(node))) {
-    if (!(await ask(node, IS_STREAMING))) throw new Error('the node neither leads nor replicates');
+    if (!(await findsRow(node, IS_STREAMING))) throw new Error('the node neither leads nor replicates');
   } else if (isSync) {
     const { members } = await node.get<{ members: Member[] }>('api', '/cluster');
     if (!members.some(({ role }) => role === 'sync_standby'))
@@ -170,7 +170,7 @@ export default defineTarget({
         readyTimeoutMs: 120_000,
         leads: isPrimary,
         async setup({ nodes }) {
-          for (const node of nodes) if (await isPrimary(node)) await ask(node, SETUP);
+          for (const node of nodes) if (await isPrimary(node)) await findsRow(node, SETUP);
         },
       },
     },

@@ -7,7 +7,7 @@ import pg from 'pg';
 import { type Call, type NodeAccess, Refusal, defineTarget, hostAndPort, service } from 'splitbrain';
 import { bank, listAppend } from 'splitbrain/workloads';
 
-type Connection = { own: pg.Client; primary: pg.Client };
+type Connection = { local: pg.Client; primary: pg.Client };
 type Transfer = Call<{ from: string; to: string; amount: number }, Connection>;
 type Step = ['r', number, number[] | null] | ['append', number, number];
 type Txn = Call<Step[], Connection>;
@@ -44,7 +44,7 @@ async function open({ reach }: NodeAccess): Promise<pg.Client> {
 }
 
 /** Runs a statement on a connection of its own, and tells whether it found a row. */
-async function ask(node: NodeAccess, sql: string): Promise<boolean> {
+async function findsRow(node: NodeAccess, sql: string): Promise<boolean> {
   const client = await open(node);
   return (await client.query(sql).finally(() => client.end())).rowCount !== 0;
 }
@@ -124,17 +124,17 @@ export default defineTarget({
     }),
     files: { 'hba.conf': 'host all,replication postgres all trust\n' },
     ready: (node) =>
-      ask(
+      findsRow(
         node,
         "SELECT WHERE NOT pg_is_in_recovery() OR (SELECT status FROM pg_stat_wal_receiver) = 'streaming'",
       ),
-    leads: (node) => ask(node, 'SELECT WHERE NOT pg_is_in_recovery()'),
-    setup: (node) => ask(node, TABLES),
+    leads: (node) => findsRow(node, 'SELECT WHERE NOT pg_is_in_recovery()'),
+    setup: (node) => findsRow(node, TABLES),
   }),
-  connect: async (node) => ({ own: await open(node), primary: await open(node.nodes[0]) }),
-  disconnect: ({ own, primary }) => Promise.all([own.end(), primary.end()]),
+  connect: async (node) => ({ local: await open(node), primary: await open(node.nodes[0]) }),
+  disconnect: ({ local, primary }) => Promise.all([local.end(), primary.end()]),
   client: {
-    read: ({ connection }) => balancesAt(connection.own),
+    read: ({ connection }) => balancesAt(connection.local),
     transfer: (call: Transfer) => transfer(call, 'REPEATABLE READ'),
     txn: (call: Txn) => txn(call, 'SERIALIZABLE'),
   },

@@ -20,7 +20,7 @@ if (leads !== 'yes' && leads !== 'no') throw new Error(`--param leads: expected 
 
 const SLOTS = 16_384;
 const SHARDS = 3;
-const FORMING = { attempts: 600, gapMs: 100 };
+const SETUP_RETRIES = { attempts: 600, gapMs: 100 };
 /** A node that responds with such an error has not executed the command. */
 const NOT_EXECUTED = /^(?:MOVED|CLUSTERDOWN|LOADING|READONLY|MASTERDOWN)\b/;
 
@@ -58,13 +58,13 @@ async function retry(attempt: () => Promise<unknown>): Promise<unknown> {
     try {
       return await attempt();
     } catch (error) {
-      if (attempts === FORMING.attempts) throw error;
-      await setTimeout(FORMING.gapMs);
+      if (attempts === SETUP_RETRIES.attempts) throw error;
+      await setTimeout(SETUP_RETRIES.gapMs);
     }
   }
 }
 
-/** A node that has met no other node is ready for `setup`. */
+/** A node that knows no other node counts as ready, because `setup` has yet to form the cluster. */
 async function requireReady(node: NodeAccess): Promise<void> {
   const info = await ask(node, 'cluster', 'info');
   if (/cluster_known_nodes:1\b/.test(info)) return;

@@ -11,7 +11,7 @@ import { defineTarget, hostAndPort, service } from 'splitbrain';
 import { holderDied, lockContended, outsideLock, replicas } from 'splitbrain/workloads';
 
 /** The node ends as soon as one of its two programs does. */
-const BOTH = 'redis-server "$0/redis.conf" & redis-server "$0/sentinel.conf" --sentinel & wait -n';
+const START = 'redis-server "$0/redis.conf" & redis-server "$0/sentinel.conf" --sentinel & wait -n';
 const DELETE_IF_OWN = "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end";
 
 function files({ index, data, listen, reach, nodes }: Placement): Record<string, string> {
@@ -72,7 +72,7 @@ export default defineTarget({
     image: { debian: ['redis-server'] },
     command: 'bash',
     ports: ['redis', 'sentinel'],
-    args: ({ config }) => ['-c', BOTH, config],
+    args: ({ config }) => ['-c', START, config],
     files,
     async ready(node) {
       await ask(node.reach.sentinel, 'sentinel', 'ckquorum', 'main');
@@ -81,8 +81,9 @@ export default defineTarget({
       if (flags !== 'master')
         throw new Error(`Redis Sentinel reports that the primary is not healthy (flags: ${flags})`);
       const info = await ask<string>((await primaryOf(node)).reach.redis, 'info', 'replication');
-      const isWhole = info.includes('role:master') && info.split('state=online').length === node.nodes.length;
-      if (!isWhole) throw new Error('not all Redis nodes replicate from the primary yet');
+      const isReplicating =
+        info.includes('role:master') && info.split('state=online').length === node.nodes.length;
+      if (!isReplicating) throw new Error('not all Redis nodes replicate from the primary yet');
     },
     // A Sentinel that was paused does nothing for 30 s (its TILT mode).
     readyTimeoutMs: 120_000,

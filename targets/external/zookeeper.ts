@@ -23,7 +23,7 @@ interface Session {
 function open(address: string): Session {
   const client = zookeeper.createClient(address, { sessionTimeout: SESSION_MS, retries: 0 });
   client.connect();
-  // The driver has no option that keeps it from connecting again, so the method for it reports the loss instead.
+  // The driver has no option that keeps it from connecting again, so this replaces the method that would do so.
   const manager = Reflect.get(client, 'connectionManager') as { connect: () => void };
   const lost = new Promise<never>(
     (_, reject) => (manager.connect = () => reject(new Error('connection lost'))),
@@ -37,24 +37,24 @@ const lock = outsideLock({
     const { client, ask } = open(reach.client);
     await ask((done) => client.mkdirp(`/${key}`, done));
     const mode = zookeeper.CreateMode.EPHEMERAL_SEQUENTIAL;
-    const own = await ask<string>((done) => client.create(`/${key}/lock-`, mode, done));
+    const znode = await ask<string>((done) => client.create(`/${key}/lock-`, mode, done));
     for (;;) {
       const names = await ask<string[]>((done) => client.getChildren(`/${key}`, done));
       const queue = names.map((name) => `/${key}/${name}`).sort();
-      const place = queue.indexOf(own);
+      const place = queue.indexOf(znode);
       if (place === -1) throw new Error('the session has expired');
-      if (place === 0) return { client, ask, own };
+      if (place === 0) return { client, ask, own: znode };
       await ask((done) => {
         const gone = (): void => done(null);
         client.exists(queue[place - 1], gone, (error, stat: unknown) => stat ?? done(error));
       });
     }
   },
-  async release(_call, { client, ask, own }) {
-    await ask((done) => client.remove(own, done));
+  async release(_call, { client, ask, own: znode }) {
+    await ask((done) => client.remove(znode, done));
     client.close();
   },
-  token: ({ own }) => Number(own.split('-').at(-1)),
+  token: ({ own: znode }) => Number(znode.split('-').at(-1)),
 });
 
 /** `leader` or `follower`. A node without a quorum has no mode. */
@@ -72,7 +72,7 @@ export default defineTarget({
     args: ({ config }) => [
       'java',
       '-Xmx128m',
-      '-XX:TieredStopAtLevel=1', // A quick start matters more than quick code.
+      '-XX:TieredStopAtLevel=1', // A quick start matters more than fast code.
       // Otherwise, 3.8.0 can lose committed znodes if a follower is killed as it catches up (ZOOKEEPER-4643).
       '-Dzookeeper.forceSnapshotSync=true',
       '--class-path=/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar',
