@@ -5,6 +5,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTcpServer, type AddressInfo, type Server as TcpServer } from 'node:net';
 import { callNode } from '../../../../harness/cluster/call.ts';
 import { HttpPool } from '../../../../harness/cluster/http-pool.ts';
+import { followSentRequests } from '../../../../harness/external/origins/requests.ts';
 import { portsOfTests } from '../test-ports.ts';
 import { FakeClock } from '../../../support/clock.ts';
 
@@ -108,6 +109,22 @@ describe('callNode', () => {
     assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, pool)).kind, 'answer');
     assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, pool)).kind, 'lost');
     pool.destroy();
+  });
+
+  it('should let tracing see each request', async () => {
+    const endpoint = await answering((_request, response) => response.end('1'));
+    const traced: string[] = [];
+    const stop = followSentRequests(
+      () => null,
+      (request) => traced.push(request),
+    );
+    await callNode(endpoint, 'read', {}, TIMEOUT_MS)
+      .then(() => callNode(endpoint, 'read', {}, TIMEOUT_MS))
+      .finally(stop);
+    assert.deepEqual(
+      traced.map((name) => name.split('#')[1]),
+      ['1', '2'],
+    );
   });
 
   it('should count an incomplete answer as lost', async () => {
