@@ -97,7 +97,7 @@ async function open({ reach }: NodeAccess, user: string): Promise<pg.Client> {
 }
 
 /** Runs a statement on a connection of its own, and tells whether it found a row. */
-async function findsRow(node: NodeAccess, sql: string): Promise<boolean> {
+async function runSql(node: NodeAccess, sql: string): Promise<boolean> {
   const client = await open(node, 'postgres');
   return (await client.query(sql).finally(() => client.end())).rowCount !== 0;
 }
@@ -109,7 +109,7 @@ async function isPrimary({ request }: NodeAccess): Promise<boolean> {
 /** A standby must replicate, and the primary must have a successor. */
 async function requireReady(node: NodeAccess): Promise<void> {
   if (!(await isPrimary(node))) {
-    if (!(await findsRow(node, IS_STREAMING))) throw new Error('the node neither leads nor replicates');
+    if (!(await runSql(node, IS_STREAMING))) throw new Error('the node neither leads nor replicates');
   } else if (isSync) {
     const { members } = await node.get<{ members: Member[] }>('api', '/cluster');
     if (!members.some(({ role }) => role === 'sync_standby'))
@@ -170,7 +170,7 @@ export default defineTarget({
         readyTimeoutMs: 120_000,
         leads: isPrimary,
         async setup({ nodes }) {
-          for (const node of nodes) if (await isPrimary(node)) await findsRow(node, SETUP);
+          for (const node of nodes) if (await isPrimary(node)) await runSql(node, SETUP);
         },
       },
     },

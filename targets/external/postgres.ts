@@ -44,7 +44,7 @@ async function open({ reach }: NodeAccess): Promise<pg.Client> {
 }
 
 /** Runs a statement on a connection of its own, and tells whether it found a row. */
-async function findsRow(node: NodeAccess, sql: string): Promise<boolean> {
+async function runSql(node: NodeAccess, sql: string): Promise<boolean> {
   const client = await open(node);
   return (await client.query(sql).finally(() => client.end())).rowCount !== 0;
 }
@@ -124,12 +124,12 @@ export default defineTarget({
     }),
     files: { 'hba.conf': 'host all,replication postgres all trust\n' },
     ready: (node) =>
-      findsRow(
+      runSql(
         node,
         "SELECT WHERE NOT pg_is_in_recovery() OR (SELECT status FROM pg_stat_wal_receiver) = 'streaming'",
       ),
-    leads: (node) => findsRow(node, 'SELECT WHERE NOT pg_is_in_recovery()'),
-    setup: (node) => findsRow(node, TABLES),
+    leads: (node) => runSql(node, 'SELECT WHERE NOT pg_is_in_recovery()'),
+    setup: (node) => runSql(node, TABLES),
   }),
   connect: async (node) => ({ local: await open(node), primary: await open(node.nodes[0]) }),
   disconnect: ({ local, primary }) => Promise.all([local.end(), primary.end()]),

@@ -43,18 +43,18 @@ const lock = outsideLock({
       const queue = names.map((name) => `/${key}/${name}`).sort();
       const place = queue.indexOf(znode);
       if (place === -1) throw new Error('the session has expired');
-      if (place === 0) return { client, ask, own: znode };
+      if (place === 0) return { client, ask, znode };
       await ask((done) => {
         const gone = (): void => done(null);
         client.exists(queue[place - 1], gone, (error, stat: unknown) => stat ?? done(error));
       });
     }
   },
-  async release(_call, { client, ask, own: znode }) {
+  async release(_call, { client, ask, znode }) {
     await ask((done) => client.remove(znode, done));
     client.close();
   },
-  token: ({ own: znode }) => Number(znode.split('-').at(-1)),
+  token: ({ znode }) => Number(znode.split('-').at(-1)),
 });
 
 /** `leader` or `follower`. A node without a quorum has no mode. */
