@@ -141,7 +141,9 @@ export async function openNode(
     const running = await startProgram(program, moments?.watch(context) ?? context);
     moments?.started(running);
     clients.started(running);
-    log.info('started');
+    // A cut gate means that the node has logged its death and is about to exit. A later `started` would look like a new
+    // process, whose exit has no reason (programs/silent-exit.ts).
+    if (!gate.isCut) log.info('started');
     return stop;
   } catch (error) {
     await stop();
