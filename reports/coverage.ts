@@ -6,6 +6,7 @@ import {
   formatAssertionName,
 } from '../harness/explore/coverage/tally.ts';
 import { formatCount, plural, printable } from '../harness/base/words.ts';
+import { compact } from './compact.ts';
 import { labelled, wrap } from './terminal/layout.ts';
 
 interface Share {
@@ -128,14 +129,14 @@ function placeWords(file: string, { kind, line, column, name = '' }: Unreached):
 
 /** `93.1% of 1,204 lines, 97.0% of 301 functions, 88.4% of 512 branches`. */
 export function sharesWords({ lines, functions, branches }: Shares): string {
-  const words = ({ reached, all }: Share, noun: string, nouns?: string): string[] =>
-    // Rounds down, so that 100% means that nothing was missed.
-    all === 0
-      ? []
-      : [`${(Math.floor((1000 * reached) / all) / 10).toFixed(1)}% of ${plural(all, noun, nouns)}`];
-  return [words(lines, 'line'), words(functions, 'function'), words(branches, 'branch', 'branches')]
-    .flat()
-    .join(', ');
+  // Rounds down, so that 100% means that nothing was missed.
+  const describe = ({ reached, all }: Share, noun: string, nouns?: string): string | false =>
+    all > 0 && `${(Math.floor((1000 * reached) / all) / 10).toFixed(1)}% of ${plural(all, noun, nouns)}`;
+  return compact([
+    describe(lines, 'line'),
+    describe(functions, 'function'),
+    describe(branches, 'branch', 'branches'),
+  ]).join(', ');
 }
 
 /** Paths are not cut, so that editors can follow them. `isBrief` leaves out the list of unreached places. */

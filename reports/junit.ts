@@ -125,33 +125,14 @@ export function junitText({ name, started, seconds, properties, cases }: TestSui
   ].join('\n');
 }
 
-/**
- * The cases are those of the original run, because only it has tested every claim. The deciding check gets the sentence
- * and the problems of the story, which may come from the shrunk run.
- */
+/** The cases are those of the original run, because only it has tested every claim. */
 function testCases(
   results: RunResults,
   model: RunModel,
   search: RunDescription | undefined,
   story: Story | undefined,
 ): TestCase[] {
-  const toReportedCheck = (check: CheckResult): ReportedCheck => {
-    const isShrunk = story?.run.original !== undefined;
-    if (check.checker !== story?.group.foundBy)
-      return {
-        ...check,
-        summary: isShrunk && check.valid === false ? `In the original run: ${check.summary}` : check.summary,
-        file: RUN_FILES.history,
-      };
-    const { problems } = story.run.results.checks.find(({ checker }) => checker === check.checker) ?? check;
-    return {
-      ...check,
-      summary: describeSource(model) + story.sentence,
-      problems,
-      file: isShrunk ? `${RUN_FILES.shrunk}/${RUN_FILES.history}` : RUN_FILES.history,
-    };
-  };
-  const reported = results.checks.map(toReportedCheck);
+  const reported = results.checks.map((check) => toReportedCheck(check, model, story));
   const claims = results.claims.map((claim): TestCase => {
     const { property, checker, valid } = claim;
     const { decides, note } = claimWords(claim);
@@ -184,6 +165,18 @@ function testCases(
     ]),
     { name: 'harness', seconds: 0, outcome: harnessOutcome(results.harnessProblems) },
   ];
+}
+
+/** The deciding check gets the sentence and the problems of the story, which may come from the shrunk run. */
+function toReportedCheck(check: CheckResult, model: RunModel, story: Story | undefined): ReportedCheck {
+  const isShrunk = story?.run.original !== undefined;
+  if (check.checker !== story?.group.foundBy) {
+    const source = isShrunk && check.valid === false ? 'In the original run: ' : '';
+    return { ...check, summary: source + check.summary, file: RUN_FILES.history };
+  }
+  const { problems } = story.run.results.checks.find(({ checker }) => checker === check.checker) ?? check;
+  const file = isShrunk ? `${RUN_FILES.shrunk}/${RUN_FILES.history}` : RUN_FILES.history;
+  return { ...check, summary: describeSource(model) + story.sentence, problems, file };
 }
 
 function listStoryLines(story: Story, model: RunModel): string[] {

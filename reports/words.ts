@@ -63,7 +63,8 @@ function describeLength(
 ): string {
   const ranMs = (stopped?.time ?? durationNs) / NANOS_PER_MS;
   const isShort = ranMs < (stopped === undefined ? WHOLE_RUN_SHARE : 1) * timeLimitMs;
-  const [ran, limit] = [ranMs, timeLimitMs].map((ms) => formatDuration(ms));
+  const ran = formatDuration(ranMs);
+  const limit = formatDuration(timeLimitMs);
   return isShort && ran !== limit ? `${ran} of ${limit}` : limit;
 }
 

@@ -61,10 +61,8 @@ type LinkCounts = Pick<PeerConnections, 'out' | 'in'>;
 /** The counts of each link whose two ends both answer. */
 async function readCounts(links: readonly Link[], cluster: Cluster): Promise<Map<Link, LinkCounts>> {
   const nodes = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
-  const found = await Promise.all(
-    nodes.map(async (node) => [node, await probeConnections(cluster, node, ANSWER_MS)] as const),
-  );
-  const known = new Map(found);
+  const probe = async (node: NodeId) => [node, await probeConnections(cluster, node, ANSWER_MS)] as const;
+  const known = new Map(await Promise.all(nodes.map(probe)));
   return new Map(
     links.flatMap((link): [Link, LinkCounts][] => {
       const out = known.get(link.from)?.[link.to]?.out;

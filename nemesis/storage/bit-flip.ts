@@ -120,7 +120,8 @@ interface Victims {
   readonly ledger: FaultLedger;
 }
 
-function whileRunning({ nodes, flips, ledger }: Victims): Fault {
+function flipWhileRunning(victims: Victims): Fault {
+  const { nodes, flips, ledger } = victims;
   const distrust = createDistrustMark(nodes, ledger, false);
   return {
     description: `bits flipped on the disk of ${nodes.join(' ')}, which run on`,
@@ -133,14 +134,12 @@ function whileRunning({ nodes, flips, ledger }: Victims): Fault {
     },
     // A node that cannot open its files, or has deleted them, cannot confirm.
     confirm: () =>
-      confirmFlipped({ nodes, flips, ledger }, 'read a byte that is not what they wrote', (node) =>
-        flips.untilSeenBy(node),
-      ),
+      confirmFlipped(victims, 'read a byte that is not what they wrote', (node) => flips.untilSeenBy(node)),
     async heal() {
       await flips.restore();
       distrust.clear();
       unlockFiles(nodes, ledger);
-      return confirmRestored({ nodes, flips, ledger });
+      return confirmRestored(victims);
     },
   };
 }
@@ -149,7 +148,10 @@ function whileRunning({ nodes, flips, ledger }: Victims): Fault {
  * Stops the nodes and flips bits before they restart. After a crash, a server checks its files and replays its log,
  * which repairs much. After a clean shutdown, it trusts them.
  */
-function whileDown({ nodes, flips, ledger }: Victims, isClean: boolean): Fault {
+function flipWhileDown(victims: Victims, isClean: boolean): Fault {
+  const { nodes, flips, ledger } = victims;
+  const isDownAndFlipped = async (node: NodeId): Promise<boolean> =>
+    (await ledger.cluster.state(node)) === 'down' && flips.changed(node).length > 0;
   const distrust = createDistrustMark(nodes, ledger, false);
   const outage = createOutage(ledger);
   const refused = new Set<NodeId>();
@@ -165,11 +167,7 @@ function whileDown({ nodes, flips, ledger }: Victims, isClean: boolean): Fault {
       for (const node of nodes) await flips.flip(node);
     },
     confirm: () =>
-      confirmFlipped(
-        { nodes, flips, ledger },
-        'down, with flipped bits by the word of the runtime',
-        async (node) => (await ledger.cluster.state(node)) === 'down' && flips.changed(node).length > 0,
-      ),
+      confirmFlipped(victims, 'down, with flipped bits by the word of the runtime', isDownAndFlipped),
     async heal() {
       await outage.end(nodes, async (node) => {
         // A node that fails to start is restarted below, with its bits restored.
@@ -184,7 +182,7 @@ function whileDown({ nodes, flips, ledger }: Victims, isClean: boolean): Fault {
       await flips.restore();
       distrust.clear();
       unlockFiles(nodes, ledger);
-      const restored = await confirmRestored({ nodes, flips, ledger }, kept);
+      const restored = await confirmRestored(victims, kept);
       return addEvidence(restored, describeRefusals(nodes.filter((node) => refused.has(node))));
     },
   };
@@ -241,7 +239,8 @@ export const bitFlip = defineNodeFamily({
     const places = isClean
       ? mapValues(parameters.places, (nodePlaces) => nodePlaces.slice(0, 1))
       : parameters.places;
-    const struck = { nodes, flips: new Flips(ledger.cluster, places), ledger };
-    return { ...(kind === 'running' ? whileRunning(struck) : whileDown(struck, isClean)), errors: ANY_ERROR };
+    const victims = { nodes, flips: new Flips(ledger.cluster, places), ledger };
+    const fault = kind === 'running' ? flipWhileRunning(victims) : flipWhileDown(victims, isClean);
+    return { ...fault, errors: ANY_ERROR };
   },
 });

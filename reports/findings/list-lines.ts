@@ -71,13 +71,12 @@ export function fitList(items: readonly ListItem[], linesMax: number, room: numb
 function formatItem(item: ListItem, detail: (typeof DETAIL_LEVELS)[number], room: number): string[] {
   const { label, name, sentence = '', facts, symptoms = [], path } = item;
   const others = symptoms.length === 1 ? 'Also shows as' : `Also shows in ${symptoms.length} other ways`;
+  const hasSentence = detail === 'sentence';
   return labelled(label, [
     plain(name),
-    ...(detail === 'sentence' ? wrap(sentence, room, 2) : []),
+    ...(hasSentence ? wrap(sentence, room, 2) : []),
     ...wrap(facts.join('; '), room, 2),
-    ...(symptoms.length === 0
-      ? []
-      : wrap(`${others}: ${symptoms.join('; ')}`, room, detail === 'sentence' ? 2 : 1)),
-    ...(detail === 'facts' || path === undefined ? [] : [plain(path)]),
+    ...(symptoms.length > 0 ? wrap(`${others}: ${symptoms.join('; ')}`, room, hasSentence ? 2 : 1) : []),
+    ...(detail !== 'facts' && path !== undefined ? [plain(path)] : []),
   ]);
 }

@@ -79,15 +79,14 @@ function renderPage(report: ListedSearch, pageDirectory: string): string {
 }
 
 function drawIndex(findings: readonly SearchFinding[], runCount: number): Markup {
-  const rows = findings.map(
-    (
-      finding,
-      index,
-    ) => markup`<tr><th scope="row"><a href="#finding-${index + 1}">${index + 1}. ${finding.name}</a></th>
+  const drawRow = (
+    finding: SearchFinding,
+    number: number,
+  ): Markup => markup`<tr><th scope="row"><a href="#finding-${number}">${number}. ${finding.name}</a></th>
       <td>${describeShare(finding, runCount)}</td><td class="number">${formatCount(finding.symptoms.length)}</td>
       <td>${describeNeeds(finding)}</td>
-      <td>${finding.example === undefined ? 'not saved' : describeSize(finding.example)}</td></tr>`,
-  );
+      <td>${finding.example === undefined ? 'not saved' : describeSize(finding.example)}</td></tr>`;
+  const rows = findings.map((finding, index) => drawRow(finding, index + 1));
   return scrollingTable('All findings', ['Name', 'Seen in', '#Symptoms', 'Faults', 'Smallest repro'], rows);
 }
 
@@ -130,11 +129,8 @@ function drawSymptoms(symptoms: readonly SearchSymptom[], number: number, pageDi
     const reason = evidence === undefined ? 'Described above' : capitalized(describeEvidence(evidence));
     return markup`<tr><th scope="row">${title}</th><td class="number">${formatCount(runs)}</td><td>${reason}</td></tr>`;
   });
-  return scrollingTable(
-    `The symptoms of finding ${number}`,
-    ['Symptom', '#Runs', 'Why it belongs here'],
-    rows,
-  );
+  const columns = ['Symptom', '#Runs', 'Why it belongs here'];
+  return scrollingTable(`The symptoms of finding ${number}`, columns, rows);
 }
 
 function describeRepro(example: FoundFailure): string {

@@ -88,13 +88,11 @@ function buildRows(
   const crashes = new Map(nodes.map((node) => [node, findCrashes(node, stops, period, record)]));
   const marked = new Set([...crashes.values()].flatMap(({ faults }) => faults));
   const others = suspects.filter((fault) => !marked.has(fault) && narrowToHeld(fault).start <= period[1]);
-  // Earlier faults and long outages widen the picture, and a fault that begins or ends within it must show that.
+  // The picture grows to include earlier faults and long outages, so that their starts and ends are visible.
   const ended = others.map(narrowToHeld).filter(({ end = Infinity }) => end <= period[0]);
-  const outages = [...crashes.values()].flatMap(({ outages }) =>
-    outages.flatMap(({ from, to }) => [from, to]),
-  );
-  const widened =
-    periodOf([...period, ...ended.map(({ start }) => start), ...outages.filter(Number.isFinite)]) ?? period;
+  const outages = [...crashes.values()].flatMap((nodeCrashes) => nodeCrashes.outages);
+  const outageTimes = outages.flatMap(({ from, to }) => [from, to]).filter(Number.isFinite);
+  const widened = periodOf([...period, ...ended.map(({ start }) => start), ...outageTimes]) ?? period;
   const rows = lanes.map((lane) => {
     const { name, node = '', marks } = lane;
     const bars = marks.map((mark): Bar => {
@@ -218,8 +216,9 @@ class Axis {
 
   /** The classes that put an element between these times. */
   place({ from, to }: Pick<Bar, 'from' | 'to'>): string {
-    const [start, end] = [from, to].map((time) => this.#lines[this.#times.indexOf(time)]);
-    return from === to ? `from-${start[0]} to-${end[1]}` : `from-${start[1]} to-${end[0]}`;
+    const [beforeStart, afterStart] = this.#lines[this.#times.indexOf(from)];
+    const [beforeEnd, afterEnd] = this.#lines[this.#times.indexOf(to)];
+    return from === to ? `from-${beforeStart} to-${afterEnd}` : `from-${afterStart} to-${beforeEnd}`;
   }
 
   ruler(): Markup {

@@ -123,12 +123,15 @@ function latencyFacts({ history, plan }: RunRecord): Facts {
 /** Ignores times, because they differ from the first entry on unless both runs are simulated. */
 function firstDifference(a: History, b: History): Markup {
   const untimed = (entry: Operation): string => JSON.stringify({ ...entry, time: 0 });
-  let same = 0;
-  while (same < a.length && same < b.length && untimed(a[same]) === untimed(b[same])) same++;
-  if (same === a.length && same === b.length) {
+  let equalCount = 0;
+  while (equalCount < a.length && equalCount < b.length && untimed(a[equalCount]) === untimed(b[equalCount]))
+    equalCount++;
+  if (equalCount === a.length && equalCount === b.length) {
     const times = a.every(({ time }, index) => time === b[index].time) ? 'the same' : 'different';
-    return markup`<p>None: both have the same ${formatCount(same)} entries, at ${times} times.</p>`;
+    return markup`<p>None: both have the same ${formatCount(equalCount)} entries, at ${times} times.</p>`;
   }
-  const [left, right] = [a, b].map((history) => toFacts(history.at(same) ?? { ended: true }));
-  return markup`<p>Apart from their times, the histories first differ at index ${same}.</p>${pairTable(left, right)}`;
+  const left = toFacts(a.at(equalCount) ?? { ended: true });
+  const right = toFacts(b.at(equalCount) ?? { ended: true });
+  const table = pairTable(left, right);
+  return markup`<p>Apart from their times, the histories first differ at index ${equalCount}.</p>${table}`;
 }

@@ -52,6 +52,7 @@ export function gateSummary(
   const { brief = false } = options;
   const notes = gate.notes.filter((note) => !brief || !gate.unreached?.includes(note));
   const entryNotes = listEntryNotes(gate, brief);
+  const noteLinesMax = findings.length > 0 ? NOTE_LINES.least : NOTE_LINES.most;
   const hasMissedFailover = gate.entries.some(({ leaderChanges }) => leaderChanges === 0);
   const linesWith = (failures: readonly string[]): string[] => [
     ...headLines(gate.valid, wrap(gate.headline, room, 6), options.colour),
@@ -62,10 +63,7 @@ export function gateSummary(
       ...unwrappedLines([command]),
     ]),
     ...listFirst(notes, ITEMS_MAX, 'note', (note) => paragraph('Note', note, 3)),
-    ...labelled(
-      'Note',
-      noteLines(entryNotes, room, findings.length > 0 ? NOTE_LINES.least : NOTE_LINES.most),
-    ),
+    ...labelled('Note', noteLines(entryNotes, room, noteLinesMax)),
     ...(brief ? passLimitLines(gate, room) : paragraph('Not tested', describeUntested(gate), 6)),
     ...paragraph('Runs', gate.effort, 3),
     ...paragraph('Failovers', brief && !hasMissedFailover ? '' : describeFailovers(gate), 3),

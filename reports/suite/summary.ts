@@ -8,7 +8,15 @@ import { escaped } from '../markdown-text.ts';
 import { plural } from '../../harness/base/words.ts';
 import { compact } from '../compact.ts';
 import { entryWords } from './gate-words.ts';
-import { NOT_TESTED, SIGNS, groupByTarget, isExcused, tallyRuns, filterByFamily } from './runs.ts';
+import {
+  NOT_TESTED,
+  SIGNS,
+  groupByTarget,
+  isExcused,
+  tallyRuns,
+  filterByFamily,
+  type SuiteRun,
+} from './runs.ts';
 import { buildHeadline, originWords, splitFamilies, type Suite } from './suite.ts';
 import { SIGNATURE } from './view.ts';
 
@@ -16,12 +24,7 @@ const LIST_ITEMS_MAX = 20;
 
 export function suiteSummary(suite: Suite): string {
   const { state, counts, found } = buildHeadline(suite);
-  const unknownRuns = suite.runs
-    .filter((run) => run.state === 'unknown')
-    .map(
-      ({ path, target, seed, sentence }) =>
-        `- ${escaped(path || `${target}, seed ${seed ?? ''}`)}: ${escaped(sentence)}`,
-    );
+  const unknownRuns = suite.runs.filter((run) => run.state === 'unknown').map(unknownRunItem);
   const blocks = [
     `## ${state.toUpperCase()}: ${suite.gate === undefined ? counts : escaped(counts)}`,
     suite.gate === undefined ? found : escaped(found),
@@ -32,6 +35,10 @@ export function suiteSummary(suite: Suite): string {
     SIGNATURE,
   ];
   return `${blocks.join('\n\n')}\n`;
+}
+
+function unknownRunItem({ path, target, seed = '', sentence }: SuiteRun): string {
+  return `- ${escaped(path || `${target}, seed ${seed}`)}: ${escaped(sentence)}`;
 }
 
 function gateLists({ problems, entries, notes }: Gate): string[] {

@@ -68,7 +68,8 @@ function drawTicks(
   const pixels = new Int8Array(Math.ceil(surface.plotWidth) + 1).fill(-1);
   for (const { from, to, outcome } of ticks) {
     if (to < surface.view.from || from > surface.view.to) continue;
-    const [left, right] = [from, to].map((time) => surface.x(time));
+    const left = surface.x(from);
+    const right = surface.x(to);
     keepWorst(pixels, left - MARGIN_LEFT, right - MARGIN_LEFT, OUTCOMES.indexOf(outcome));
     if (from === selected?.from && to === selected.to)
       surface.outline('focus', 2, left - 2, y, right - left + 5, TICKS_HEIGHT - 1);

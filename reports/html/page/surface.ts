@@ -16,22 +16,10 @@ export const TICK_ROOM = 80;
 export const FONT = '12px system-ui, sans-serif';
 
 /** Names of the CSS custom properties for colours. */
-export type ColourName =
-  | 'ok'
-  | 'fail'
-  | 'info'
-  | 'bad'
-  | 'good'
-  | 'doubt'
-  | 'text'
-  | 'muted'
-  | 'line'
-  | 'fault'
-  | 'fault-band'
-  | 'panel'
-  | 'focus'
-  | 'accent'
-  | 'label';
+export type ColourName = OutcomeColour | VerdictColour | PageColour | 'fault' | 'fault-band';
+type OutcomeColour = 'ok' | 'fail' | 'info';
+type VerdictColour = 'good' | 'bad' | 'doubt';
+type PageColour = 'text' | 'muted' | 'line' | 'panel' | 'focus' | 'accent' | 'label';
 
 export interface Point {
   readonly x: number;
@@ -219,7 +207,8 @@ export function drawWindows(
   const problem = problems.at(0);
   if (problem === undefined) return;
   // Dashes cost time even outside the canvas, and a deep zoom makes the outline millions of pixels long.
-  const [left, right] = [problem.from, problem.to].map((time) => clamp(surface.x(time), 0, surface.width));
+  const left = clamp(surface.x(problem.from), 0, surface.width);
+  const right = clamp(surface.x(problem.to), 0, surface.width);
   context.setLineDash([5, 3]);
   surface.outline('muted', 1, left, top + 1, Math.max(3, right - left), bottom - top - 2);
   context.setLineDash([]);

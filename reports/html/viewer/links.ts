@@ -49,10 +49,10 @@ export function findCulprits(scene: Scene): Call[] {
 
 /** A mark does not name its operation. It stands for the one call of the problem that has exactly its times. */
 export function findCall({ from, to }: Mark, { calls }: Scene): Call | undefined {
-  const same = calls.filter(
+  const matching = calls.filter(
     ({ invoke, completion }) => invoke.time === from && (to === 'open' || to === completion?.time),
   );
-  return same.length === 1 ? same[0] : undefined;
+  return matching.length === 1 ? matching[0] : undefined;
 }
 
 /** A member of a ring stands for a call if a lane with its name shows just that call. */

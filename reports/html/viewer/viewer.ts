@@ -6,7 +6,7 @@ import { plural } from '../../../harness/base/words.ts';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
 import { buildGroupStory, buildStory, groupProblems } from '../../story.ts';
 import { canvas, markup, tableHead, trusted, type Child, type Markup } from '../markup.ts';
-import { OUTCOMES } from '../page/call-table.ts';
+import { OUTCOMES, type Outcome } from '../page/call-table.ts';
 import { OUTCOME_WORDS } from '../page/calls.ts';
 import type { TracePart } from '../trace-part.ts';
 import { drawEvent, listEvents } from './events.ts';
@@ -55,12 +55,11 @@ function failureButton(record: RunRecord): Child {
 }
 
 function timelineSection({ results }: RunRecord): Markup {
-  const outcomes = OUTCOMES.map(
-    (
-      outcome,
-    ) => markup`<label title="${OUTCOME_WORDS[outcome]}"><input type="checkbox" id="outcome-${outcome}"
-      value="${outcome}" checked><span class="swatch ${outcome}"></span>${outcome}</label>`,
-  );
+  const checkbox = (
+    outcome: Outcome,
+  ): Markup => markup`<label title="${OUTCOME_WORDS[outcome]}"><input type="checkbox" id="outcome-${outcome}"
+      value="${outcome}" checked><span class="swatch ${outcome}"></span>${outcome}</label>`;
+  const outcomes = OUTCOMES.map(checkbox);
   const key = (swatch: string, words: string): Markup =>
     markup`<span class="key"><span class="swatch ${swatch}"></span>${words}</span>`;
   return markup`<section id="timeline" aria-labelledby="timeline-title">

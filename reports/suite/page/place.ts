@@ -29,8 +29,8 @@ function nameElements(): Map<string, HTMLElement> {
     return `${element.closest('section')?.id} ${name}`;
   });
   return new Map(
-    [...byName].flatMap(([name, same]) =>
-      same.map((element, index) => [`${name} ${index}`, element] as const),
+    [...byName].flatMap(([name, namesakes]) =>
+      namesakes.map((element, index) => [`${name} ${index}`, element] as const),
     ),
   );
 }

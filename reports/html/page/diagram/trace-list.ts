@@ -22,9 +22,9 @@ export class TraceList {
 
   /** Goes back to the first page if the items differ from the last ones. */
   show(items: readonly TraceItem[]): void {
-    const same = items.length === this.#items.length && items[0] === this.#items[0];
+    const isUnchanged = items.length === this.#items.length && items[0] === this.#items[0];
     this.#items = items;
-    if (!same) this.#turnTo(0);
+    if (!isUnchanged) this.#turnTo(0);
   }
 
   #turnTo(page: number): void {

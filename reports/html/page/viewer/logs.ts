@@ -94,11 +94,10 @@ export class LogTable {
         LEVELS.indexOf(line.level) >= level &&
         (text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text)),
     );
-    const [found, total] = [this.#filteredLines, this.#allLines].map(({ length }) => formatCount(length));
+    const found = this.#filteredLines.length;
+    const share = `${formatCount(found)} of ${formatCount(this.#allLines.length)}`;
     element('log-count', HTMLElement).textContent =
-      this.#filteredLines.length === 0
-        ? `No line matches the filters (0 of ${total})`
-        : `${found} of ${total} lines`;
+      found === 0 ? `No line matches the filters (${share})` : `${share} lines`;
   }
 
   /** The position of the first line after the selected moment, or -1 without a selection. */

@@ -8,8 +8,19 @@ import { formatSeconds } from '../view.ts';
 import { listDetails, summarize, type SelectionLook } from './details.ts';
 import { drawExchanges } from './exchanges.ts';
 import { LogTable } from './logs.ts';
-import { NodeStates } from './node-states.ts';
+import { NodeStates, type NodeState } from './node-states.ts';
 import { includesTime, readPeriod, type Selection } from './selection.ts';
+
+function drawNodeRow({ node, condition, isImpaired, role, leads, status }: NodeState): HTMLElement {
+  return make(
+    'tr',
+    {},
+    Object.assign(make('th', {}, node), { scope: 'row' }),
+    make('td', { className: isImpaired ? 'impaired' : '' }, condition),
+    make('td', { className: leads ? 'leads' : '' }, role),
+    make('td', { className: 'status', title: status }, status),
+  );
+}
 
 export class MomentPanel {
   readonly logs: LogTable;
@@ -57,21 +68,9 @@ export class MomentPanel {
   }
 
   #drawNodes(time: number): HTMLElement[] {
-    const rows = this.#nodes
-      .at(time)
-      .map(({ node, condition, isImpaired, role, leads, status }) =>
-        make(
-          'tr',
-          {},
-          Object.assign(make('th', {}, node), { scope: 'row' }),
-          make('td', { className: isImpaired ? 'impaired' : '' }, condition),
-          make('td', { className: leads ? 'leads' : '' }, role),
-          make('td', { className: 'status', title: status }, status),
-        ),
-      );
+    const rows = this.#nodes.at(time).map(drawNodeRow);
+    if (rows.length === 0) return [];
     const caption = make('caption', {}, `Nodes at ${formatSeconds(time)}`);
-    return rows.length === 0
-      ? []
-      : [make('table', { className: 'nodes' }, caption, make('tbody', {}, ...rows))];
+    return [make('table', { className: 'nodes' }, caption, make('tbody', {}, ...rows))];
   }
 }

@@ -134,9 +134,11 @@ class Walk {
 /** The impossible steps are alternatives, so they all have the number after the last possible step. */
 function describe({ number, call, possible, before, after }: Step, steps: Steps): HTMLElement[] {
   const candidates = steps.count - steps.possible;
-  const [position, last] = [number + 1, steps.possible + Math.min(1, candidates)].map(formatCount);
+  const last = formatCount(steps.possible + Math.min(1, candidates));
   const choice = candidates > 1 ? ` (candidate ${number - steps.possible + 1} of ${candidates})` : '';
-  const title = possible ? `Step ${position} of ${last}` : `Step ${last} is impossible${choice}`;
+  const title = possible
+    ? `Step ${formatCount(number + 1)} of ${last}`
+    : `Step ${last} is impossible${choice}`;
   const node = nodeOf(call);
   const caller = `process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`}`;
   return [
