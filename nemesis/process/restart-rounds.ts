@@ -43,14 +43,13 @@ export class RestartRounds extends RepeatingFault<RestartPlan> {
   #emptyRounds = 0;
 
   protected async confirm(): Promise<Confirmation> {
-    const { failure } = this.loop;
     // Stops waiting if other faults hold all nodes down, because the nemesis may be unable to heal them meanwhile.
     const areAllHeldDown = (): boolean => this.#emptyRounds >= this.plan.groups.length;
     await this.loop.waitUntil(
       CONFIRM_MS,
       () => this.#confirmedRounds >= ROUNDS_TO_CONFIRM || areAllHeldDown(),
     );
-    if (failure !== undefined) return failure;
+    if (this.loop.failure !== undefined) return this.loop.failure;
     const evidence = `${this.#confirmedRounds} times down and back`;
     if (this.#observedRounds === 0) return maskedBecause(`${evidence}: other faults have the nodes`);
     return { confirmed: this.#confirmedRounds > 0, evidence };

@@ -1,5 +1,6 @@
 /** Overlapping faults on simulated clusters: each is confirmed by its own effect, and heals alone. */
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 import type { Fault, FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import type { SimCluster } from '../../../harness/simulator/cluster.ts';
@@ -55,6 +56,15 @@ describe('overlapping faults', () => {
       await fault.heal();
     });
   }
+
+  it('should give the error of a restart that fails while a rolling restart awaits its confirmation', async () => {
+    const cluster = await started();
+    const restart = mock.method(cluster, 'restart', () => Promise.reject(new Error('no such image')));
+    const fault = await begin(createLedger(cluster), 'scenario', 'rolling-restart');
+    assert.deepEqual(await fault.confirm(), { confirmed: false, evidence: 'no such image' });
+    restart.mock.restore();
+    await fault.heal();
+  });
 
   it('should confirm reordering on real nodes after a stall, but not while all pings stay late', async () => {
     const confirms = async (stallMs) => {
