@@ -5,7 +5,7 @@
 import { dirname, resolve } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { z } from 'zod';
-import { readText } from '../base/files/text.ts';
+import { readText } from '../base/read-text.ts';
 import { findCallingScript, pathOf } from '../base/stack.ts';
 
 export const SETUP = z.union(

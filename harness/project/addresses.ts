@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../base/attempt.ts';
-import { salvageText } from '../base/files/text.ts';
+import { salvageText } from '../base/read-text.ts';
 import { fromHere } from '../base/shell.ts';
 import type { Destination } from './destination.ts';
 import { listFolders } from './folders.ts';

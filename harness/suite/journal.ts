@@ -10,7 +10,7 @@ import { appendFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
-import { readText } from '../base/files/text.ts';
+import { readText } from '../base/read-text.ts';
 import { noRoom, writeRunFile } from '../base/files/run-file.ts';
 import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';

@@ -3,7 +3,7 @@ import { UsageError, messageOf } from '../errors.ts';
 import type { Json } from '../json.ts';
 import { LIMITS, withinLimit } from '../limits.ts';
 import { printable } from '../words.ts';
-import { readText } from './text.ts';
+import { readText } from '../read-text.ts';
 
 /** Throws a UsageError that begins with `name`. */
 export function readJson(file: string, name = file): unknown {

@@ -8,7 +8,7 @@ import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { attempt } from '../attempt.ts';
-import { salvageText } from '../files/text.ts';
+import { salvageText } from '../read-text.ts';
 import { hidePasswords, isSecret, namesSecretVariable } from '../passwords.ts';
 import { learnFromText, listQueryKeys } from './learn.ts';
 import { addSecret, keepVisible } from './registry.ts';

@@ -8,7 +8,7 @@ import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync
 import { join, posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import { salvageText } from '../../base/files/text.ts';
+import { salvageText } from '../../base/read-text.ts';
 import { learnSecretFile } from '../../base/secrets/variables.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';

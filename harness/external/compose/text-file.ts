@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
-import { readText as readAnyText } from '../../base/files/text.ts';
+import { readText as readAnyText } from '../../base/read-text.ts';
 import { LIMITS } from '../../base/limits.ts';
 
 /** Throws a UsageError that says where the problem is. */

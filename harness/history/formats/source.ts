@@ -4,7 +4,7 @@
  * not even fit into memory.
  */
 import { UsageError } from '../../base/errors.ts';
-import { Utf8Converter, WRONG_ENCODING, findInvalidLine } from '../../base/files/text.ts';
+import { Utf8Converter, WRONG_ENCODING, findInvalidLine } from '../../base/read-text.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { withNewlines, withoutUnseen } from './plain-text.ts';
 

@@ -1,7 +1,7 @@
 /** Reads the configuration of the `docker` command, so that its settings apply to splitbrain too. */
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
-import { readText } from '../../base/files/text.ts';
+import { readText } from '../../base/read-text.ts';
 import { ensureHome } from '../../base/home.ts';
 import { isJsonObject } from '../../base/json.ts';
 

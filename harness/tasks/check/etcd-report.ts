@@ -13,7 +13,7 @@ import { revisionMonitor } from '../../../checkers/models/etcd/revisions.ts';
 import { findBrokenGuarantee, readWatch, type Watch } from '../../../checkers/models/etcd/watches.ts';
 import type { LinearizableResult, ModelSource } from '../../../checkers/index.ts';
 import { UsageError } from '../../base/errors.ts';
-import { readText } from '../../base/files/text.ts';
+import { readText } from '../../base/read-text.ts';
 import { defined, isJsonObject } from '../../base/json.ts';
 import { newlinesIn } from '../../history/formats/entries/form-reader.ts';
 import { JsonReader } from '../../history/formats/entries/json-reader.ts';

@@ -2,7 +2,7 @@
 import { accessSync, constants, createReadStream, statSync } from 'node:fs';
 import { printable } from '../../../harness/base/words.ts';
 import { messageOf, UsageError } from '../../../harness/base/errors.ts';
-import { Utf8Converter, WRONG_ENCODING, findInvalidLine } from '../../../harness/base/files/text.ts';
+import { Utf8Converter, WRONG_ENCODING, findInvalidLine } from '../../../harness/base/read-text.ts';
 import { withNewlines } from '../../../harness/history/formats/plain-text.ts';
 
 const NEWLINE = 0x0a;

@@ -5,7 +5,7 @@
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../../../base/errors.ts';
-import { readText } from '../../../base/files/text.ts';
+import { readText } from '../../../base/read-text.ts';
 import { isJsonObject } from '../../../base/json.ts';
 
 export const CONTAINER = 'shard';

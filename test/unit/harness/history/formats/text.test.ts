@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { Utf8Converter } from '../../../../../harness/base/files/text.ts';
+import { Utf8Converter } from '../../../../../harness/base/read-text.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import { holdsHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
 import { parseHistory } from '../parse.ts';

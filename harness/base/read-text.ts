@@ -4,10 +4,10 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { readFileSync, statSync } from 'node:fs';
-import { attempt } from '../attempt.ts';
-import { UsageError, messageOf } from '../errors.ts';
-import { LIMITS, withinLimit } from '../limits.ts';
-import { plural } from '../words.ts';
+import { attempt } from './attempt.ts';
+import { UsageError, messageOf } from './errors.ts';
+import { LIMITS, withinLimit } from './limits.ts';
+import { plural } from './words.ts';
 
 const UTF8_MARK = Buffer.from('\ufeff');
 const UTF16_MARKS: Readonly<Partial<Record<string, string>>> = { fffe: 'utf-16le', feff: 'utf-16be' };
