@@ -55,9 +55,9 @@ export const anomalyNames: readonly string[] = Object.keys(IMPLIED).flatMap((nam
 /** The anomaly, and all more general anomalies. */
 export function impliedBy(name: string): ReadonlySet<string> {
   const found = new Set([name]);
-  for (const one of found) {
-    const suffix = SUFFIXES.findLast((ending) => one.endsWith(ending)) ?? '';
-    const plain = one.slice(0, one.length - suffix.length);
+  for (const current of found) {
+    const suffix = SUFFIXES.findLast((ending) => current.endsWith(ending)) ?? '';
+    const plain = current.slice(0, current.length - suffix.length);
     for (const implied of IMPLIED[plain] ?? []) found.add(isCycle(implied) ? implied + suffix : implied);
     const next = SUFFIXES.at(SUFFIXES.indexOf(suffix) + 1);
     if (isCycle(plain) && next !== undefined) found.add(plain + next);
@@ -106,7 +106,8 @@ export const FORBIDDEN_BY: Readonly<Record<CycleKind, Readonly<Record<KnownOrder
 
 /** The order of transactions that the name's suffix stands for. */
 export function orderIn(name: string): KnownOrder {
-  return name.endsWith('-realtime') ? 'real-time' : name.endsWith('-process') ? 'session' : 'none';
+  if (name.endsWith('-realtime')) return 'real-time';
+  return name.endsWith('-process') ? 'session' : 'none';
 }
 
 /** The name without its suffixes. */
@@ -115,7 +116,7 @@ export function plainName(name: string): string {
 }
 
 /** The weakest level that forbids this kind of cycle. */
-export function levelWithout(cycle: string): Level {
+export function weakestLevelForbidding(cycle: string): Level {
   const kind = plainName(cycle);
   return FORBIDDEN_BY[kind === 'G1' ? 'G1c' : (kind as CycleKind)][orderIn(cycle)];
 }
@@ -124,25 +125,30 @@ export function levelWithout(cycle: string): Level {
  * Names a cycle.
  *
  * @param asked the order that the user asked for. If that is real time, process order counts as real time
- *
  * @param hasPredicate whether a predicate read causes one of the cycle's anti-dependencies
  */
-export function nameOf(cycle: Cycle, asked: KnownOrder, hasPredicate: boolean): CycleName {
+export function classifyCycle(cycle: Cycle, asked: KnownOrder, hasPredicate: boolean): CycleName {
   const kind = kindOfCycle(cycle);
-  const isOrdered = cycle.some(({ kind: edge }) => edge === SESSION || edge === REAL_TIME);
-  const needsTime = cycle.some(({ kind: edge }) => edge === REAL_TIME);
-  const order = !isOrdered ? 'none' : needsTime || asked === 'real-time' ? 'real-time' : 'session';
+  const order = orderNeededBy(cycle, asked);
+  const name = cycleName(kind, order, hasPredicate);
+  const level = FORBIDDEN_BY[kind][order];
   const isItem = kind !== 'G0' && kind !== 'G1c' && !hasPredicate;
-  const own = FORBIDDEN_BY[kind][order];
-  const excludes: readonly Level[] =
-    !isItem || order !== 'none' ? [own] : kind === 'G2' ? ['repeatable-read'] : [own, 'repeatable-read'];
-  return { name: cycleName(kind, order, hasPredicate), excludes };
+  if (!isItem || order !== 'none') return { name, excludes: [level] };
+  // Repeatable read forbids every item cycle. It is weaker than serializable, and not comparable to the other levels.
+  return { name, excludes: kind === 'G2' ? ['repeatable-read'] : [level, 'repeatable-read'] };
+}
+
+function orderNeededBy(cycle: Cycle, asked: KnownOrder): KnownOrder {
+  if (cycle.some(({ kind }) => kind === REAL_TIME)) return 'real-time';
+  if (!cycle.some(({ kind }) => kind === SESSION)) return 'none';
+  return asked === 'real-time' ? 'real-time' : 'session';
 }
 
 function kindOfCycle(cycle: Cycle): CycleKind {
   const kinds = cycle.map(({ kind }) => kind);
-  const misses = kinds.filter((kind) => kind === RW).length;
-  if (misses === 0) return kinds.includes(WR) ? 'G1c' : 'G0';
-  if (misses === 1) return 'G-single';
-  return kinds.some((kind, place) => kind === RW && kinds.at(place - 1) === RW) ? 'G2' : 'G-nonadjacent';
+  const antiDependencies = kinds.filter((kind) => kind === RW).length;
+  if (antiDependencies === 0) return kinds.includes(WR) ? 'G1c' : 'G0';
+  if (antiDependencies === 1) return 'G-single';
+  const hasAdjacent = kinds.some((kind, place) => kind === RW && kinds.at(place - 1) === RW);
+  return hasAdjacent ? 'G2' : 'G-nonadjacent';
 }

@@ -5,7 +5,7 @@ import type { Named } from '../../harness/history/tag.ts';
 import { formatList } from '../../harness/base/words.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { leftOutOf } from '../common/calls.ts';
-import { lacksEvidence } from './doubts.ts';
+import { lacksEvidence } from './unknown-reasons.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { checkIsolation, type IsolationOptions, type IsolationResult } from './index.ts';
 import { weakerThan, type Level } from './levels.ts';
@@ -39,7 +39,7 @@ export function isolation(options: IsolationCheckerOptions = {}): Checker & Name
       const result = await checkIsolation(transactions, { timeoutMs, ...options, assume });
       return {
         valid: result.valid,
-        summary: sentencesOn(result, options).join(' ').trimEnd(),
+        summary: summarySentences(result, options).join(' ').trimEnd(),
         problems: problemsOf(result, transactions),
         examined: withLeftOut(result, history),
         details: { ...result } as unknown as JsonObject,
@@ -48,7 +48,10 @@ export function isolation(options: IsolationCheckerOptions = {}): Checker & Name
   };
 }
 
-function sentencesOn(result: IsolationResult, { implied, advice = '' }: IsolationCheckerOptions): string[] {
+function summarySentences(
+  result: IsolationResult,
+  { implied, advice = '' }: IsolationCheckerOptions,
+): string[] {
   const { valid, summary, why, asked, levels, examined } = result;
   if (valid !== false) return [summary, lacksEvidence(why) ? (examined.remedy ?? '') : ''];
   if (implied === undefined) return [summary, advice];
@@ -78,7 +81,7 @@ function withLeftOut({ examined, anomalies }: IsolationResult, history: History)
 export function problemsOf(result: IsolationResult, history: History): readonly Problem[] {
   const { valid, asked, anomalies, violated } = result;
   if (valid !== false) return [];
-  const explained = (
+  const toProblem = (
     name: string,
     count: number,
     excludes: readonly Level[],
@@ -87,26 +90,26 @@ export function problemsOf(result: IsolationResult, history: History): readonly 
     const levels = formatList(brokenBy(excludes, asked));
     const times = count === 1 ? '' : ` (${count} times)`;
     const title = `${name}${times}${levels === '' ? '' : ` rules out ${levels}`}`;
-    return { ...problem(title, example), ...pictureOf(name, example, history, levels) };
+    return { ...describeExample(title, example), ...pictureOf(name, example, history, levels) };
   };
   const forbidden = anomalies.filter(({ isForbidden }) => isForbidden);
   if (forbidden.length === 0) {
     return violated
       .filter(({ level }) => brokenBy([level], asked).length > 0)
-      .map(({ level, anomaly, example }) => explained(anomaly, 1, [level], example));
+      .map(({ level, anomaly, example }) => toProblem(anomaly, 1, [level], example));
   }
   return forbidden.map(({ name, count, excludes, examples }) => {
     const [shortest] = examples.toSorted((a, b) => a.transactions.length - b.transactions.length);
-    return explained(name, count, excludes, shortest);
+    return toProblem(name, count, excludes, shortest);
   });
 }
 
 /** The requested levels that imply one of the excluded levels. */
 function brokenBy(excluded: readonly Level[], asked: readonly Level[]): readonly Level[] {
-  return asked.filter((level) => weakerThan(level).some((one) => excluded.includes(one)));
+  return asked.filter((level) => weakerThan(level).some((implied) => excluded.includes(implied)));
 }
 
-function problem(title: string, { explanation, transactions }: AnomalyExample): Problem {
+function describeExample(title: string, { explanation, transactions }: AnomalyExample): Problem {
   const steps = transactions.map(({ name, text }) => ` ${name}: ${text}.`).join('');
   const operations = transactions.flatMap(({ invoked, returned }) =>
     returned === null ? [invoked] : [invoked, returned],

@@ -32,7 +32,7 @@ export class Ints {
   }
 
   #grow(): void {
-    // Large steps copy less, and room takes no memory until it is used.
+    // Growing fourfold copies less, and the system allocates the unused pages only when they are written.
     const full = this.#values;
     this.#values = new Int32Array(4 * full.length);
     this.#values.set(full);
@@ -47,25 +47,26 @@ export interface Groups {
   readonly places: Int32Array;
 }
 
-const CACHED_GROUPS = 1 << 20;
+/** Up to this many groups, the counters of one counting sort fit into the processor's cache. */
+const ONE_PASS_GROUPS_MAX = 1 << 20;
 const LOW_BITS = 14;
 
 /** Groups the indices of a column by their value, which is below `groups`. Negative values are in no group. */
 export function groupBy(column: Int32Array, groups: number): Groups {
-  if (groups <= CACHED_GROUPS) return groupAtOnce(column, groups);
+  if (groups <= ONE_PASS_GROUPS_MAX) return groupInOnePass(column, groups);
   // Sorting by the high bits first keeps each pass within the cache.
   const high = new Int32Array(column.length);
   for (let place = 0; place < column.length; place++) high[place] = (column[place] >> LOW_BITS) + 1;
-  const coarse = groupAtOnce(high, (groups >> LOW_BITS) + 2);
+  const coarse = groupInOnePass(high, (groups >> LOW_BITS) + 2);
   const sorted = sortedBy(high, coarse.starts, column);
   release(high);
-  const { starts, places } = groupAtOnce(sorted, groups);
+  const { starts, places } = groupInOnePass(sorted, groups);
   for (let at = 0; at < places.length; at++) places[at] = coarse.places[places[at]];
   release(sorted, coarse.places);
   return { starts, places };
 }
 
-function groupAtOnce(column: Int32Array, groups: number): Groups {
+function groupInOnePass(column: Int32Array, groups: number): Groups {
   const starts = startsOf(column, groups);
   const next = starts.slice(0, groups);
   const places = new Int32Array(starts[groups]);
@@ -112,7 +113,7 @@ export function inverse(permutation: Int32Array): Int32Array {
 }
 
 /** The numbers from 0 up to the length. */
-export function counting(length: number): Int32Array {
+export function sequence(length: number): Int32Array {
   const numbers = new Int32Array(length);
   for (let number = 0; number < length; number++) numbers[number] = number;
   return numbers;

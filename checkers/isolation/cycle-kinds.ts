@@ -4,7 +4,14 @@
  * because they rule out more levels.
  */
 import { getOrInsert } from '../../harness/base/collections.ts';
-import { cycleName, FORBIDDEN_BY, impliedBy, nameOf, type CycleKind, type CycleName } from './anomalies.ts';
+import {
+  cycleName,
+  FORBIDDEN_BY,
+  impliedBy,
+  classifyCycle,
+  type CycleKind,
+  type CycleName,
+} from './anomalies.ts';
 import { nodeOf } from './graph/components.ts';
 import type { CyclicParts } from './graph/cyclic-parts.ts';
 import type { Cycle, CyclicPart } from './graph/cycles.ts';
@@ -35,7 +42,7 @@ export interface FoundCycle extends CycleName {
 }
 
 /** What is known before the search for cycles begins. */
-export interface Findings {
+export interface CycleSearchContext {
   /** The strongest order of transactions that the user asked about. */
   readonly asked: KnownOrder;
   /** Whether to look for the cycles that a level forbids. There are none if it holds. */
@@ -50,17 +57,20 @@ export interface Findings {
  * Finds cycles. A cycle that needs session order or real time counts only if it rules out more levels than the cycles
  * that need neither.
  */
-export function* findCycles(parts: CyclicParts, findings: Findings): Generator<FoundCycle, void> {
-  const { asked, isWanted, lost, withoutPhantoms } = findings;
+export function* findCycles(parts: CyclicParts, context: CycleSearchContext): Generator<FoundCycle, void> {
+  const { asked, isWanted, lost, withoutPhantoms } = context;
   /** Each cycle found so far, with all kinds that it implies. */
-  const all: { readonly cycle: Cycle; readonly names: ReadonlySet<string> }[] = [];
+  const foundSoFar: { readonly cycle: Cycle; readonly names: ReadonlySet<string> }[] = [];
+  // The levels that are ruled out already.
   const excluded = new Set(lost.size > 0 ? LOST_UPDATE.flatMap(strongerThan) : []);
-  for (const order of asked === 'none' ? (['none'] as const) : (['none', asked] as const)) {
+  const orders: KnownOrder[] = asked === 'none' ? ['none'] : ['none', asked];
+  for (const order of orders) {
     const known = new KnownKinds(parts.of(order).part);
-    for (const { cycle, names } of all) known.add(cycle, names);
+    for (const { cycle, names } of foundSoFar) known.add(cycle, names);
     for (const { kind, pattern, first, rest } of SEARCHES) {
       const level = FORBIDDEN_BY[kind][order];
       if (!isWanted(level) || (order !== 'none' && excluded.has(level))) continue;
+      // Without predicate reads, both graphs are the same object, and are searched once.
       for (const graph of new Set([withoutPhantoms, parts])) {
         const searched = graph.of(order);
         const hasPredicate = graph !== withoutPhantoms;
@@ -71,15 +81,16 @@ export function* findCycles(parts: CyclicParts, findings: Findings): Generator<F
           const member = component.find((state) => original[nodeOf(state, rules)] < transactions);
           const transaction = original[nodeOf(member ?? component[0], rules)];
           if (known.has(transaction, cycleName(kind, order, hasPredicate))) continue;
-          const cycle = searched.search.in(component, rules, first, rulesOf(rest, order));
-          if (cycle === undefined || (cycle.length === 2 && lost.has(pairOf(cycle[0].from, cycle[0].to))))
-            continue;
-          const found = nameOf(cycle, asked, hasPredicate);
+          const cycle = searched.search.findIn(component, rules, first, rulesOf(rest, order));
+          if (cycle === undefined) continue;
+          const isLostUpdate = cycle.length === 2 && lost.has(pairOf(cycle[0].from, cycle[0].to));
+          if (isLostUpdate) continue;
+          const found = classifyCycle(cycle, asked, hasPredicate);
           if (known.has(transaction, found.name)) continue;
           const names = impliedBy(found.name);
           known.add(cycle, names);
-          all.push({ cycle, names });
-          for (const one of found.excludes.flatMap(strongerThan)) excluded.add(one);
+          foundSoFar.push({ cycle, names });
+          for (const stronger of found.excludes.flatMap(strongerThan)) excluded.add(stronger);
           yield { ...found, cycle };
         }
       }
@@ -89,14 +100,15 @@ export function* findCycles(parts: CyclicParts, findings: Findings): Generator<F
 
 /** For each component, the kinds of cycles that it is known to have. */
 class KnownKinds {
-  /** Indexed by transaction or junction. */
+  /** The component's number plus 1, by transaction or junction. 0 for a node that is on no cycle. */
   readonly #componentOf: Int32Array;
   readonly #names = new Map<number, Set<string>>();
 
   constructor({ original, component }: CyclicPart) {
     const last = original.reduce((largest, node) => Math.max(largest, node), 0);
     this.#componentOf = new Int32Array(last + 1);
-    for (const [node, name] of original.entries()) this.#componentOf[name] = component[node] + 1;
+    for (const [node, originalNode] of original.entries())
+      this.#componentOf[originalNode] = component[node] + 1;
   }
 
   has(transaction: number, name: string): boolean {

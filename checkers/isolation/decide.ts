@@ -1,11 +1,12 @@
 /**
  * Decides for each level whether the history satisfies it.
  *
- * One search for strongly connected components, over all dependencies and real time, comes first. If nothing lies on a
- * cycle, every level holds. Otherwise the other searches are confined to the components that it found, which are small
- * in most histories. Only registers whose versions have no known order need searches of the whole graph, because their
- * cycles may be hidden. The strongest level is checked first, because each answer settles other levels too. For the
- * same reason, levels that take long take turns: a stronger level leaves fewer orders to try, and may be far quicker.
+ * One search for strongly connected components comes first. If nothing lies on a cycle, every level holds. Otherwise
+ * the other searches are confined to these components, which are small in most histories. Only registers whose versions
+ * have no known order need the whole graph, because such an order can create further cycles.
+ *
+ * The strongest level goes first, because each verdict settles other levels too. Slow levels take turns, because a
+ * stronger level leaves fewer orders to try, and may be far quicker.
  */
 import type { Validity } from '../../harness/history/checker.ts';
 import { firstSliceMs, Turns, type Method } from '../common/turns.ts';
@@ -48,23 +49,23 @@ export type Evidence =
   /** `members` and `keys` map the refutation's numbers back to transactions and keys. */
   | { readonly refutation: Refutation; readonly members: Int32Array; readonly keys: readonly number[] };
 
-export interface Case {
+export interface JudgedHistory {
   readonly transactions: Transactions;
   readonly footprints: Footprints;
   readonly graph: Graph;
   readonly assumed: readonly VersionPair[];
   /** Whether the graph has no anti-dependencies, so that it serves only the weak levels. */
-  readonly lacksMisses: boolean;
+  readonly lacksAntiDependencies: boolean;
   readonly areLists: boolean;
   readonly scale: Scale;
 }
 
 /** Work on a level that may take long. Returns `unknown` when its slice has run out, and can then be called again. */
-type Work = (sliceMs: () => number) => Validity;
+type ResumableCheck = (sliceMs: () => number) => Validity;
 
 /** A paused search may hold a gigabyte. So only this many levels keep their work between turns; others start again. */
 const PAUSED_MAX = 2;
-const HELPER_GROWTH = 2;
+const HELPER_SLICE_GROWTH = 2;
 
 export class Judge {
   /** A level that is unknown has no entry. */
@@ -74,64 +75,73 @@ export class Judge {
   /** The transactions on known cycles. `#parts` also has those whose cycles may be hidden. */
   readonly known: CyclicParts;
   readonly #parts: CyclicParts;
-  readonly #case: Case;
+  readonly #history: JudgedHistory;
   /** Whether the order of some versions has to be searched for. */
-  readonly #isOpen: boolean;
+  readonly #hasUnknownOrder: boolean;
   #remainingMs = (): number => 0;
 
   /** `excluded` has the levels that are already ruled out by wrong reads. */
-  constructor(given: Case, excluded: readonly Level[]) {
-    const { graph, transactions } = given;
+  constructor(history: JudgedHistory, excluded: readonly Level[]) {
+    const { graph, transactions } = history;
     const part = cyclicPart(graph, cyclicComponents(graph, rulesOf('all', 'real-time')), transactions.length);
     for (const level of excluded.flatMap(strongerThan)) this.verdicts.set(level, false);
-    this.#case = given;
+    this.#history = history;
     this.known = new CyclicParts(part);
-    const { versions } = given.footprints;
+    const { versions } = history.footprints;
     // The versions of registers may contradict each other without any known cycle.
-    const isWhole = given.lacksMisses || (!given.areLists && hasUnknownOrder(versions));
-    this.#parts = isWhole ? new CyclicParts(wholePart(graph, transactions.length), true) : this.known;
-    this.#isOpen = isWhole || (given.areLists && hasUnknownOrderIn(part, versions));
+    const needsWholeGraph = history.lacksAntiDependencies || (!history.areLists && hasUnknownOrder(versions));
+    this.#parts = needsWholeGraph ? new CyclicParts(wholePart(graph, transactions.length), true) : this.known;
+    this.#hasUnknownOrder = needsWholeGraph || (history.areLists && hasUnknownOrderIn(part, versions));
   }
 
-  /** Works until the wanted levels have a verdict, and returns whether they do. The `helpers` may settle them. */
+  /**
+   * Works until the `wanted` levels have a verdict, and returns whether they do. The levels in `helpers` take turns
+   * with them, because a verdict on a stronger or weaker level may settle a wanted one.
+   */
   decide(wanted: readonly Level[], remainingMs: () => number, helpers: readonly Level[] = []): boolean {
     this.#remainingMs = remainingMs;
-    const isOpen = (level: Level): boolean => !this.verdicts.has(level);
-    const sliceMs = firstSliceMs(this.#case.transactions.steps.key.length);
-    const strongestFirst = levels.toReversed().filter(isOpen);
+    const isUndecided = (level: Level): boolean => !this.verdicts.has(level);
+    const sliceMs = firstSliceMs(this.#history.transactions.steps.key.length);
+    const strongestFirst = levels.toReversed().filter(isUndecided);
     const turns = new Turns();
-    const paused = new Map<Level, Work>();
-    const own = strongestFirst.filter((level) => wanted.includes(level));
-    const others = strongestFirst.filter((level) => helpers.includes(level) && !wanted.includes(level));
-    for (const level of own) turns.add(sliceMs, this.#methodFor(level, paused));
+    const paused = new Map<Level, ResumableCheck>();
+    const wantedLevels = strongestFirst.filter((level) => wanted.includes(level));
+    const helperLevels = strongestFirst.filter((level) => helpers.includes(level) && !wanted.includes(level));
+    for (const level of wantedLevels) turns.add(sliceMs, this.#createTurn(level, paused));
     // The slices of helpers grow more slowly, so that a long search for a wanted level gets most of the time.
-    for (const level of others) turns.add(sliceMs, this.#methodFor(level, paused), HELPER_GROWTH);
-    turns.run(remainingMs, () => !wanted.some(isOpen));
-    return !wanted.some(isOpen);
+    for (const level of helperLevels)
+      turns.add(sliceMs, this.#createTurn(level, paused), HELPER_SLICE_GROWTH);
+    turns.run(remainingMs, () => !wanted.some(isUndecided));
+    return !wanted.some(isUndecided);
   }
 
-  #methodFor(level: Level, paused: Map<Level, Work>): Method {
+  /** One turn of work on a level. It returns true if the level needs no further turn. */
+  #createTurn(level: Level, paused: Map<Level, ResumableCheck>): Method {
     const { verdicts } = this;
     return (sliceMs) => {
-      const kept = paused.get(level);
+      const pausedCheck = paused.get(level);
       paused.delete(level);
       if (verdicts.has(level)) return true;
-      const work = kept ?? this.#isSatisfied(level);
-      const valid = typeof work === 'function' ? work(sliceMs) : work;
+      const check = pausedCheck ?? this.#checkLevel(level);
+      const isResumable = typeof check === 'function';
+      const valid = isResumable ? check(sliceMs) : check;
       if (valid === 'unknown') {
-        if (typeof work !== 'function' || sliceMs() > 0) return true;
-        if (paused.size < PAUSED_MAX) paused.set(level, work);
+        // A check that says `unknown` with time left has given up for good.
+        const isInterrupted = isResumable && sliceMs() <= 0;
+        if (!isInterrupted) return true;
+        if (paused.size < PAUSED_MAX) paused.set(level, check);
         return false;
       }
       // A level that wrong reads have ruled out stays false, even if the history has no cycle that it forbids.
-      for (const one of valid ? weakerThan(level) : strongerThan(level))
-        if (verdicts.get(one) !== false) verdicts.set(one, valid);
+      for (const settled of valid ? weakerThan(level) : strongerThan(level))
+        if (verdicts.get(settled) !== false) verdicts.set(settled, valid);
       return true;
     };
   }
 
-  #isSatisfied(level: Level, definedAs = level): Validity | Work {
-    const { forbids, order } = this.#case.scale.definitionOf(definedAs);
+  /** The verdict if it is quick to find, and otherwise the work that finds it. Evidence is stored under `level`. */
+  #checkLevel(level: Level, definedAs = level): Validity | ResumableCheck {
+    const { forbids, order } = this.#history.scale.definitionOf(definedAs);
     if (this.#parts.of(order).part.nodes === 0) return true;
     switch (forbids) {
       case 'writes':
@@ -142,26 +152,27 @@ export class Judge {
       case 'all':
         if (!this.#hasNoCycle(level, forbids, order)) return false;
         // If the known edges have no cycle, the list elements that no read showed can always be ordered without one.
-        if (!this.#isOpen || (this.#case.areLists && forbids === 'all')) return true;
-        return this.#search(level, forbids, order);
+        if (!this.#hasUnknownOrder || (this.#history.areLists && forbids === 'all')) return true;
+        return this.#searchVersionOrders(level, forbids, order);
       case 'one-rw':
-        return this.#hasNoSingle(level, order);
+        return this.#hasNoSingleAntiDependency(level, order);
       case 'one-later-rw':
         return (
-          this.#missesNothing(level, 'seen-then-missed', order) && this.#fits(level, unfoldedView, order)
+          this.#missesNoSeenWrite(level, 'seen-then-missed', order) &&
+          this.#viewHasNoCycle(level, unfoldedView, order)
         );
       case 'one-reader':
-        return this.#hasNoCycle(level, 'no-rw', order) && this.#fits(level, updateView, order);
+        return this.#hasNoCycle(level, 'no-rw', order) && this.#viewHasNoCycle(level, updateView, order);
       // Lost updates were found earlier (lost-updates.ts), and exclude these levels.
       case 'lost-update':
-        return this.#isSatisfied(level, 'read-committed');
+        return this.#checkLevel(level, 'read-committed');
       case 'partly-seen-or-lost-update':
-        return this.#missesNothing(level, 'partly-seen', order);
+        return this.#missesNoSeenWrite(level, 'partly-seen', order);
       case 'seen-then-missed':
       case 'partly-seen':
-        return this.#missesNothing(level, forbids, order);
+        return this.#missesNoSeenWrite(level, forbids, order);
       case 'causal':
-        return this.#hasNoCycle(level, 'no-rw', order) && this.#missesNoCause(level, order);
+        return this.#hasNoCycle(level, 'no-rw', order) && this.#missesNoCausalWrite(level, order);
     }
   }
 
@@ -176,7 +187,7 @@ export class Judge {
   }
 
   /** Whether the versions of unknown order can be ordered so that no forbidden cycle arises. */
-  #search(level: Level, forbids: SearchedPattern, order: KnownOrder): Validity | Work {
+  #searchVersionOrders(level: Level, forbids: SearchedPattern, order: KnownOrder): Validity | ResumableCheck {
     if (this.#isTooLarge(order)) return 'unknown';
     const { problem, members, keys } = this.#pose(forbids, order);
     const search = startOrderSearch(problem, this.#remainingMs);
@@ -189,13 +200,13 @@ export class Judge {
 
   /** Posing a problem that the search would refuse takes gigabytes. */
   #isTooLarge(order: KnownOrder): boolean {
-    const { areLists, footprints } = this.#case;
+    const { areLists, footprints } = this.#history;
     const { writer, reader } = footprints.versions;
     return this.#parts.of(order).part.nodes + (areLists ? 0 : writer.length + reader.length) > SIZE_MAX;
   }
 
   #pose(forbids: SearchedPattern, order: KnownOrder): PosedProblem {
-    const { transactions, areLists, footprints } = this.#case;
+    const { transactions, areLists, footprints } = this.#history;
     const { versions } = footprints;
     return poseProblem({
       transactions,
@@ -208,43 +219,47 @@ export class Judge {
   }
 
   /** Whether no cycle has exactly one anti-dependency. */
-  #hasNoSingle(level: Level, order: KnownOrder): Validity | Work {
+  #hasNoSingleAntiDependency(level: Level, order: KnownOrder): Validity | ResumableCheck {
     if (!this.#hasNoCycle(level, 'no-rw', order)) return false;
-    const known = this.#judge(level, this.known.of(order).singleMiss(order));
-    if (known !== true || !this.#isOpen) return known;
+    const known = this.#recordCycle(level, this.known.of(order).findSingleAntiDependencyCycle(order));
+    if (known !== true || !this.#hasUnknownOrder) return known;
     if (this.#isTooLarge(order)) return 'unknown';
     const { problem } = this.#pose('all', order);
     return (sliceMs) => allowsNoSingleMiss(problem, sliceMs);
   }
 
   /** Whether the view has no forbidden cycle in some order of the versions. */
-  #fits(level: Level, view: View, order: KnownOrder): Validity {
-    const known = this.#judge(level, cycleIn(view, this.#case, order));
-    return known !== true || !this.#isOpen ? known : hasOrderWithoutCycle(view, this.#case, order);
+  #viewHasNoCycle(level: Level, view: View, order: KnownOrder): Validity {
+    const known = this.#recordCycle(level, cycleIn(view, this.#history, order));
+    return known !== true || !this.#hasUnknownOrder
+      ? known
+      : hasOrderWithoutCycle(view, this.#history, order);
   }
 
-  #judge(level: Level, cycle: Cycle | 'unknown' | undefined): Validity {
-    if (typeof cycle !== 'object') return cycle ?? true;
+  /** Turns the result of a cycle search into a verdict. */
+  #recordCycle(level: Level, cycle: Cycle | 'unknown' | undefined): Validity {
+    if (cycle === undefined) return true;
+    if (cycle === 'unknown') return 'unknown';
     this.evidence.set(level, { cycle });
     return false;
   }
 
   /** Whether each transaction reads the writes of all transactions that it sees, or later writes. */
-  #missesNothing(level: Level, pattern: 'seen-then-missed' | 'partly-seen', order: KnownOrder): boolean {
+  #missesNoSeenWrite(level: Level, pattern: 'seen-then-missed' | 'partly-seen', order: KnownOrder): boolean {
     if (!this.#hasNoCycle(level, 'no-rw', order)) return false;
-    const { transactions, footprints } = this.#case;
+    const { transactions, footprints } = this.#history;
     const { part } = this.#parts.of(order);
     const conclusions = new Conclusions(footprints);
-    const members = membersOf(part, transactions);
+    const members = effectiveTransactions(part, transactions);
     concludeFromReads(conclusions, members, pattern === 'seen-then-missed');
     if (pattern === 'partly-seen' && order === 'session')
       concludeFromSessions(conclusions, transactions, members);
-    return this.#accepts(level, conclusions, order);
+    return this.#checkConclusions(level, conclusions, order);
   }
 
-  /** Like `#missesNothing`, for all that a transaction sees through others. */
-  #missesNoCause(level: Level, order: KnownOrder): Validity | Work {
-    const conclusions = new Conclusions(this.#case.footprints);
+  /** Like `#missesNoSeenWrite`, for all that a transaction sees through others. */
+  #missesNoCausalWrite(level: Level, order: KnownOrder): Validity | ResumableCheck {
+    const conclusions = new Conclusions(this.#history.footprints);
     const conclude = concludeFromCausalPast(
       conclusions,
       this.#parts.of(order).part,
@@ -252,20 +267,20 @@ export class Judge {
       this.#remainingMs,
     );
     if (conclude === undefined) return 'unknown';
-    return (sliceMs) => (conclude(sliceMs) ? this.#accepts(level, conclusions, order) : 'unknown');
+    return (sliceMs) => (conclude(sliceMs) ? this.#checkConclusions(level, conclusions, order) : 'unknown');
   }
 
-  #accepts(level: Level, conclusions: Conclusions, order: KnownOrder): boolean {
+  #checkConclusions(level: Level, conclusions: Conclusions, order: KnownOrder): boolean {
     const { missed } = conclusions;
     if (missed !== undefined) {
-      this.#addMissed(level, missed, order);
+      this.#recordMissedWrite(level, missed, order);
       return false;
     }
-    return conclusions.read.length === 0 || this.#agree(level, conclusions, order);
+    return conclusions.read.length === 0 || this.#conclusionsAreAcyclic(level, conclusions, order);
   }
 
   /** Records that the reader missed a version written by a transaction that it saw. */
-  #addMissed(level: Level, { reader, earlier }: Conclusion, order: KnownOrder): void {
+  #recordMissedWrite(level: Level, { reader, earlier }: Conclusion, order: KnownOrder): void {
     const { part, search } = this.#parts.of(order);
     const { original } = part;
     const edge = edgeOf(original.indexOf(earlier), RW);
@@ -274,30 +289,32 @@ export class Judge {
   }
 
   /** Whether the conclusions contradict neither each other nor the dependencies. */
-  #agree(level: Level, conclusions: Conclusions, order: KnownOrder): boolean {
+  #conclusionsAreAcyclic(level: Level, conclusions: Conclusions, order: KnownOrder): boolean {
     const whole = this.#parts.of(order).part;
     const rules = rulesOf('no-rw', order);
     const earlier = conclusions.earlier.values;
     const later = gather(conclusions.footprints.reads.source, conclusions.read.values);
-    // Only registers yield conclusions, and for them the part is the whole graph. Often the first order fits them all.
+    // Only registers yield conclusions, and for them the part is the whole graph. If all conclusions lead forward in
+    // one topological order, there is no cycle, and no new graph is needed.
     const rank = inverse(sortNodes(whole, rules));
-    let fitting = 0;
-    while (fitting < later.length && rank[earlier[fitting]] < rank[later[fitting]]) fitting++;
-    if (fitting === later.length) return true;
+    let forwardEdges = 0;
+    while (forwardEdges < later.length && rank[earlier[forwardEdges]] < rank[later[forwardEdges]])
+      forwardEdges++;
+    if (forwardEdges === later.length) return true;
     release(rank);
     const graph = withEdges(whole, earlier, later, CONCLUDED);
     const cyclic = cyclicComponents(graph, rules);
     if (cyclic.length === 0) return true;
     const part = cyclicPart(graph, cyclic.slice(0, 1), whole.transactions);
     const component = part.original.map((_, node) => node);
-    const cycle = new SearchedPart(part).search.in(component, rules, CONCLUDED);
+    const cycle = new SearchedPart(part).search.findIn(component, rules, CONCLUDED);
     if (cycle !== undefined) this.evidence.set(level, { cycle, conclusions: conclusions.behind(cycle) });
     return false;
   }
 }
 
 /** The transactions of the part that took effect, in ascending order. */
-function membersOf({ original }: CyclicPart, transactions: Transactions): Int32Array {
+function effectiveTransactions({ original }: CyclicPart, transactions: Transactions): Int32Array {
   const members = new Ints(original.length);
   original.forEach((node) => {
     if (node < transactions.length && transactions.tookEffect(node)) members.push(node);

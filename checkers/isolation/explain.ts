@@ -11,7 +11,14 @@ import { isUnreturned } from './phantoms.ts';
 import { Reasons, type Reason } from './reasons.ts';
 import { describeWrite } from './versions/predicate-findings.ts';
 import { nameOfKey } from './versions/read-findings.ts';
-import { ABORTED, ASKED, NEVER, WRITE, type Contents, type Transactions } from './versions/transactions.ts';
+import {
+  ABORTED,
+  UNANSWERED_READ,
+  NEVER,
+  WRITE,
+  type Contents,
+  type Transactions,
+} from './versions/transactions.ts';
 import type { Conclusion } from './visibility/conclusions.ts';
 import { insertExcerpt, isShort, showElements } from '../common/excerpt.ts';
 
@@ -63,12 +70,17 @@ interface Names {
   readonly to: string;
 }
 
-interface Explained {
+interface ExplainerInput {
   readonly transactions: Transactions;
   readonly footprints: Footprints;
   readonly contents: Contents;
   readonly areLists: boolean;
   readonly assumed: readonly VersionPair[];
+}
+
+function outcomeOf(returned: number): TransactionEvidence['outcome'] {
+  if (returned === ABORTED) return 'fail';
+  return returned === NEVER ? 'info' : 'ok';
 }
 
 export class Explainer {
@@ -78,7 +90,7 @@ export class Explainer {
   readonly #areLists: boolean;
   readonly #reasons: Reasons;
 
-  constructor({ transactions, footprints, contents, areLists, assumed }: Explained) {
+  constructor({ transactions, footprints, contents, areLists, assumed }: ExplainerInput) {
     this.#transactions = transactions;
     this.#footprints = footprints;
     this.#contents = contents;
@@ -87,7 +99,7 @@ export class Explainer {
   }
 
   /** Describes a transaction. `about` has the keys that the explanation names, if any. */
-  transaction(transaction: number, name: string, about: readonly Json[] = []): TransactionEvidence {
+  transaction(transaction: number, name: string, relevantKeys: readonly Json[] = []): TransactionEvidence {
     const { process, invoked, returned } = this.#transactions;
     const end = returned.at(transaction);
     return {
@@ -95,43 +107,45 @@ export class Explainer {
       process: process.at(transaction),
       invoked: invoked.at(transaction),
       returned: end === NEVER || end === ABORTED ? null : end,
-      outcome: end === ABORTED ? 'fail' : end === NEVER ? 'info' : 'ok',
-      text: this.#stepsOf(transaction, about).join(', '),
+      outcome: outcomeOf(end),
+      text: this.#describeSteps(transaction, relevantKeys).join(', '),
     };
   }
 
   /** The step that read this element in a long list, and a count of the other steps. Undefined if the list is short. */
   quoteRead(transaction: number, key: number, element: Json): string | undefined {
     const { firstStep, endStep, steps } = this.#transactions;
-    const [first, end] = [firstStep.at(transaction), endStep.at(transaction)];
+    const first = firstStep.at(transaction);
+    const end = endStep.at(transaction);
     for (let step = first; step < end; step++) {
       const f = steps.f.at(step);
-      if (steps.key.at(step) !== key || f === ASKED || f === WRITE) continue;
+      if (steps.key.at(step) !== key || f === UNANSWERED_READ || f === WRITE) continue;
       const list = asList(this.#contents.valueOf(step));
       if (isShort(list) || !list.some((item) => equal(item, element))) continue;
       const rest = end - first > 1 ? `, … ${formatCount(end - first - 1)} more` : '';
-      return insertExcerpt(this.#step(step), list, showElements(list, [element])) + rest;
+      return insertExcerpt(this.#describeStep(step), list, showElements(list, [element])) + rest;
     }
     return undefined;
   }
 
-  #stepsOf(transaction: number, about: readonly Json[]): readonly string[] {
+  #describeSteps(transaction: number, relevantKeys: readonly Json[]): readonly string[] {
     const { firstStep, endStep, steps, keys } = this.#transactions;
     const first = firstStep.at(transaction);
-    const all = Array.from({ length: endStep.at(transaction) - first }, (_, place) => first + place);
-    if (all.length <= STEPS_SHOWN) return all.map((step) => this.#step(step));
-    const matters = (step: number): boolean => about.some((key) => equal(key, keys.at(steps.key.at(step))));
-    const shown = (about.length === 0 ? all : all.filter(matters)).slice(0, STEPS_SHOWN);
-    const left = formatCount(all.length - shown.length);
-    return [...shown.map((step) => this.#step(step)), `… ${left} more`];
+    const allSteps = Array.from({ length: endStep.at(transaction) - first }, (_, place) => first + place);
+    if (allSteps.length <= STEPS_SHOWN) return allSteps.map((step) => this.#describeStep(step));
+    const isRelevant = (step: number): boolean =>
+      relevantKeys.some((key) => equal(key, keys.at(steps.key.at(step))));
+    const shown = (relevantKeys.length === 0 ? allSteps : allSteps.filter(isRelevant)).slice(0, STEPS_SHOWN);
+    const omitted = formatCount(allSteps.length - shown.length);
+    return [...shown.map((step) => this.#describeStep(step)), `… ${omitted} more`];
   }
 
-  #step(step: number): string {
+  #describeStep(step: number): string {
     const { steps, keys } = this.#transactions;
     const key = keys.at(steps.key.at(step));
     const name = typeof key === 'string' ? key : show(key);
     const f = steps.f.at(step);
-    if (f === ASKED) return `r ${name}`;
+    if (f === UNANSWERED_READ) return `r ${name}`;
     const value = show(this.#contents.valueOf(step));
     return f === WRITE ? `${this.#areLists ? 'append' : 'w'} ${name} ${value}` : `r ${name} → ${value}`;
   }
@@ -140,40 +154,47 @@ export class Explainer {
     return nameOfKey(this.#transactions.keys.at(key));
   }
 
-  /** Explains a dependency. If it follows from a hypothetical order of one key's versions, `supposed` is that key. */
-  dependency(dependency: Dependency, name: Naming, supposed?: number): DependencyEvidence {
+  /**
+   * Explains a dependency. If it follows from a hypothetical order of one key's versions, `supposedKey` is that key.
+   */
+  dependency(dependency: Dependency, name: Naming, supposedKey?: number): DependencyEvidence {
     const { from, to, kind } = dependency;
-    if (isOrder(kind)) return this.#order(from, to, name);
+    if (isOrder(kind)) return this.#describeOrder(from, to, name);
     const { keys } = this.#transactions;
     const named = { from: name(from), to: name(to), type: TYPES[kind] };
-    if (supposed !== undefined) {
-      const did = kind !== RW ? 'written' : this.isPhantom(dependency, supposed) ? 'not found' : 'read';
-      const why = `${named.to} wrote ${this.nameOf(supposed)} after ${named.from} had ${did} it`;
-      return { ...named, key: keys.at(supposed), why };
+    if (supposedKey !== undefined) {
+      const accessed = this.isPhantom(dependency, supposedKey) ? 'not found' : 'read';
+      const verb = kind === RW ? accessed : 'written';
+      const why = `${named.to} wrote ${this.nameOf(supposedKey)} after ${named.from} had ${verb} it`;
+      return { ...named, key: keys.at(supposedKey), why };
     }
     const reason = this.#reasons.find(dependency);
     assert(reason !== undefined, 'a dependency has no reason');
-    const words = this.#words(kind, reason, named);
+    const words = this.#describeReason(kind, reason, named);
     const why = reason.basis === 'assumed' ? `${words}, according to the assumed version order` : words;
     return { ...named, key: keys.at(reason.key), why };
   }
 
-  /** Whether this is an anti-dependency that only a key causes which a predicate read did not return. */
-  isPhantom(dependency: Dependency, supposed?: number): boolean {
+  /** Whether this is an anti-dependency whose only cause is a key that a predicate read did not return. */
+  isPhantom(dependency: Dependency, supposedKey?: number): boolean {
     if (dependency.kind !== RW) return false;
     const footprints = this.#footprints;
     const { versions, keyOf } = footprints;
-    if (supposed === undefined) {
+    if (supposedKey === undefined) {
       const read = this.#reasons.find(dependency)?.read;
       return read !== undefined && isUnreturned(footprints, read);
     }
     const reads = footprints.readsOf(dependency.from);
-    return reads.every((read) => keyOf[versions.seen[read]] !== supposed || isUnreturned(footprints, read));
+    return reads.every(
+      (read) => keyOf[versions.seen[read]] !== supposedKey || isUnreturned(footprints, read),
+    );
   }
 
-  #order(from: number, to: number, name: Naming): DependencyEvidence {
+  #describeOrder(from: number, to: number, name: Naming): DependencyEvidence {
     const { process } = this.#transactions;
-    const [earlier, later, by] = [name(from), name(to), process.at(from)];
+    const earlier = name(from);
+    const later = name(to);
+    const by = process.at(from);
     const pair = { from: earlier, to: later };
     return by === process.at(to)
       ? { ...pair, type: 'process', why: `process ${by} performed ${earlier} before ${later}` }
@@ -182,19 +203,23 @@ export class Explainer {
 
   /** Explains an edge that was inferred from what a reader saw. */
   conclusion({ earlier, later, reader, key }: Conclusion, name: Naming): DependencyEvidence {
-    const [from, to, by, of] = [name(earlier), name(later), name(reader), this.nameOf(key)];
-    const why = `${by} read ${of} from ${to} although it saw ${from}, which wrote ${of} too`;
+    const from = name(earlier);
+    const to = name(later);
+    const readerName = name(reader);
+    const keyName = this.nameOf(key);
+    const why = `${readerName} read ${keyName} from ${to} although it saw ${from}, which wrote ${keyName} too`;
     return { from, to, type: 'ww', key: this.#transactions.keys.at(key), why };
   }
 
-  #words(kind: number, reason: Reason, names: Names): string {
+  #describeReason(kind: number, reason: Reason, names: Names): string {
     const { key, earlier, later, read, basis } = reason;
     const { from, to } = names;
     const { versions } = this.#footprints;
     if (read !== undefined && versions.foundBy?.(versions.readStep[read]) !== undefined)
-      return this.#searchInWords(kind, reason, read, names);
+      return this.#describePredicateRead(kind, reason, read, names);
     const name = this.nameOf(key);
-    const [before, after] = [show(versions.valueOf(earlier)), show(versions.valueOf(later))];
+    const before = show(versions.valueOf(earlier));
+    const after = show(versions.valueOf(later));
     const wrote = this.#areLists ? 'appended' : 'wrote';
     if (kind === WR) return `${to} read the ${before} that ${from} ${wrote} to ${name}`;
     if (kind !== RW && basis === 'read')
@@ -208,10 +233,11 @@ export class Explainer {
   }
 
   /** What a predicate read shows about a key that another transaction wrote. The read may not have returned the key. */
-  #searchInWords(kind: number, { key, earlier, later }: Reason, read: number, names: Names): string {
+  #describePredicateRead(kind: number, { key, earlier, later }: Reason, read: number, names: Names): string {
     const { versions } = this.#footprints;
     const { steps } = this.#transactions;
-    const [reader, writer] = kind === WR ? [names.to, names.from] : [names.from, names.to];
+    const reader = kind === WR ? names.to : names.from;
+    const writer = kind === WR ? names.from : names.to;
     const step = versions.readStep[read];
     const isFound = !isUnreturned(this.#footprints, read);
     const did = describeWrite(versions.valueOf(kind === WR ? earlier : later));

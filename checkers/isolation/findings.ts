@@ -23,7 +23,7 @@ export interface FindingKind {
 }
 
 /** Number of findings of each kind that are explained. */
-export const EXPLAINED = 8;
+export const EXAMPLES_MAX = 8;
 
 export class Findings {
   readonly #kinds = new Map<string, FindingKind & { count: number; readonly examples: Finding[] }>();
@@ -38,7 +38,8 @@ export class Findings {
     const id = `${name} ${excludes.join()}`;
     const kind = getOrInsert(this.#kinds, id, () => ({ name, excludes, count: 0, examples: [] }));
     kind.count += 1;
-    if (kind.examples.length < EXPLAINED) kind.examples.push({ transactions, explanation: explain(), read });
+    if (kind.examples.length < EXAMPLES_MAX)
+      kind.examples.push({ transactions, explanation: explain(), read });
   }
 
   get kinds(): readonly FindingKind[] {

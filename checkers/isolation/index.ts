@@ -3,12 +3,6 @@
  * others. The histories are those of Jepsen's list-append, rw-register and closed-predicate workloads, and the method
  * is Elle's (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations", VLDB 2020):
  * reads tell how the transactions depend on each other, and each level forbids certain cycles of dependencies.
- *
- * A history passes through these files: recorder.ts records its transactions; lists.ts, registers.ts and predicates.ts
- * in versions/ find the versions of each key; scope.ts chooses the work that the question needs; graph/dependencies.ts
- * builds the graph; decide.ts checks each level, and version-orders/ searches for the order of versions where the reads
- * do not tell it; cycle-kinds.ts looks for cycles to show; and explain.ts puts them into words. If reads do not
- * tell which write they saw, repeated-values/ tries the possible ones.
  */
 import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Operation, StepSink } from '../../harness/history/operation.ts';
@@ -16,10 +10,19 @@ import { TIMED_OUT } from '../../harness/history/time-up.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { findCycles } from './cycle-kinds.ts';
-import { doubtOf, examinedIn } from './doubts.ts';
+import { findUnknownReason, examinedIn } from './unknown-reasons.ts';
 import { Explainer } from './explain.ts';
 import { Footprints } from './graph/footprints.ts';
-import { COMPLETIONS, levels, strongestOf, TIMED, TIMELESS, weakestOf, type Level } from './levels.ts';
+import {
+  COMPLETIONS,
+  levels,
+  strongestOf,
+  TIMED,
+  TIMELESS,
+  weakestOf,
+  type Level,
+  type Scale,
+} from './levels.ts';
 import { StepRecorder, TransactionRecorder, type ObjectKind, type Recorded } from './recorder.ts';
 import { questionOf } from './question.ts';
 import { AnomalyReport, type Anomaly, type Violation } from './report.ts';
@@ -94,7 +97,7 @@ export async function checkIsolation(
   return judgeTransactions(await recordTransactions(history, options), options);
 }
 
-/** Extracts the transactions from a history, as the input for `judgeTransactions`. `judgeTransactions` checks them. */
+/** Extracts the transactions from a history, as the input for `judgeTransactions`. */
 export async function recordTransactions(
   history: Iterable<Operation> | AsyncIterable<readonly Operation[]>,
   options: ContentOptions = {},
@@ -120,8 +123,8 @@ export async function recordSteps(
 export function judgeTransactions(recorded: Recorded, options: IsolationOptions): IsolationResult {
   const { transactions, kind, contents } = recorded;
   const begun = performance.now();
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, isTimed = true, assume = {}, othersMs } = options;
-  const scale = !isTimed ? TIMELESS : options.lacksStarts === true ? COMPLETIONS : TIMED;
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, assume = {}, othersMs } = options;
+  const scale = scaleOf(options);
   const question = questionOf(options, scale);
   const versions = contents.versions();
   const footprints = new Footprints(versions, transactions.length);
@@ -131,15 +134,18 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   const decision = decideQuestion(inquiry);
   const { judge, graph, lost, assumed } = decision;
   const withoutPhantoms = allowPhantoms(inquiry, decision);
-  const lenient = judge.verdicts;
+  const withoutAmbiguousReads = judge.verdicts;
   const init = kind === 'rw-register' ? (options.init ?? null) : null;
   const decided =
-    transactions.doubts.length === 0 ? lenient : decideRepeated(recorded, inquiry, init, lenient);
+    transactions.ambiguities.length === 0
+      ? withoutAmbiguousReads
+      : decideRepeated(recorded, inquiry, init, withoutAmbiguousReads);
   const report = new AnomalyReport(
     new Explainer({ transactions, footprints, contents, areLists, assumed }),
     question.order,
   );
   for (const found of findingsOf(inquiry)) report.addFindings(found);
+  // If the requested levels hold and no others are wanted, no cycle needs to be shown.
   const isAnswered =
     othersMs === 0 &&
     question.asked.length > 0 &&
@@ -154,31 +160,26 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   const verdicts = Object.fromEntries(
     levels.map((level) => [level, decided.get(scale.nameOf(level) ?? level) ?? 'unknown']),
   ) as Record<Level, Validity>;
-  const having = (valid: Validity): readonly Level[] =>
+  const levelsWith = (valid: Validity): readonly Level[] =>
     levelsOf(inquiry).filter((level) => verdicts[level] === valid);
   const { anomalies } = report;
   const valid = question.judge(verdicts, anomalies);
-  const violated = weakestOf(having(false)).map((level) =>
+  const violated = weakestOf(levelsWith(false)).map((level) =>
     report.violation(level, judge.evidence.get(level)),
   );
   const examined = examinedIn(transactions);
   // A level that ambiguous reads rule out does not tell which anomaly is the cause.
   const isProved = (question.asked.length > 0 ? valid : verdicts[scale.strongest]) === true;
-  const why =
+  const unknownReason =
     valid === false
       ? null
-      : doubtOf({ transactions, kind, examined, graph, question, anomalies, violated, isProved });
+      : findUnknownReason({ transactions, kind, examined, graph, question, anomalies, violated, isProved });
+  const undecided = question.asked.filter((level) => verdicts[level] === 'unknown');
+  const limitReason = valid === 'unknown' ? describeLimit(remainingMs(), undecided) : null;
   const outcome = {
-    valid: why === null ? valid : 'unknown',
-    why:
-      why ??
-      (valid === 'unknown'
-        ? limitOf(
-            remainingMs(),
-            question.asked.filter((level) => verdicts[level] === 'unknown'),
-          )
-        : null),
-    strongest: strongestOf(having(true)),
+    valid: unknownReason === null ? valid : 'unknown',
+    why: unknownReason ?? limitReason,
+    strongest: strongestOf(levelsWith(true)),
     violated,
     anomalies: anomalies.map((anomaly) => ({ ...anomaly, isForbidden: question.forbids(anomaly) })),
   } as const;
@@ -186,7 +187,7 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
     ...outcome,
     summary: summaryOf(
       question.asked.filter((level) => outcome.valid !== false || verdicts[level] === false),
-      { ...outcome, isComplete: having('unknown').length === 0 },
+      { ...outcome, isComplete: levelsWith('unknown').length === 0 },
     ),
     asked: question.asked,
     kind,
@@ -197,8 +198,13 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   };
 }
 
-/** Why these levels are undecided although the history leaves no doubt. */
-function limitOf(remainingMs: number, undecided: readonly Level[]): string {
+function scaleOf({ isTimed = true, lacksStarts }: IsolationOptions): Scale {
+  if (!isTimed) return TIMELESS;
+  return lacksStarts === true ? COMPLETIONS : TIMED;
+}
+
+/** Which limit of the search has left these levels undecided. */
+function describeLimit(remainingMs: number, undecided: readonly Level[]): string {
   if (remainingMs <= 0) return TIMED_OUT;
   return undecided.some((level) => level === 'monotonic-view' || level === 'update-serializable')
     ? 'the likely order of the writes does not prove the isolation level, and there are too many others to try'

@@ -139,12 +139,12 @@ const RARE: readonly Level[] = [
   'forward-consistent-view',
   'update-serializable',
 ];
-const usual = levels.filter((level) => !RARE.includes(level));
+const COMMON = levels.filter((level) => !RARE.includes(level));
 
 const WEAKER = Object.fromEntries(
   levels.map((level) => {
     const found = new Set<Level>([level]);
-    for (const one of found) for (const implied of LEVELS[one].implies) found.add(implied as Level);
+    for (const reached of found) for (const implied of LEVELS[reached].implies) found.add(implied as Level);
     return [level, [...found]];
   }),
 );
@@ -156,17 +156,21 @@ export function weakerThan(level: Level): readonly Level[] {
 
 /** The level, and all levels that imply it. */
 export function strongerThan(level: Level): readonly Level[] {
-  return levels.filter((one) => weakerThan(one).includes(level));
+  return levels.filter((other) => weakerThan(other).includes(level));
 }
 
 /** The minimal levels among these: no other one in the list is weaker. */
-export function weakestOf(some: readonly Level[]): readonly Level[] {
-  return some.filter((level) => !weakerThan(level).some((one) => one !== level && some.includes(one)));
+export function weakestOf(candidates: readonly Level[]): readonly Level[] {
+  return candidates.filter(
+    (level) => !weakerThan(level).some((other) => other !== level && candidates.includes(other)),
+  );
 }
 
 /** The maximal levels among these: no other one in the list is stronger. */
-export function strongestOf(some: readonly Level[]): readonly Level[] {
-  return some.filter((level) => !some.some((one) => one !== level && weakerThan(one).includes(level)));
+export function strongestOf(candidates: readonly Level[]): readonly Level[] {
+  return candidates.filter(
+    (level) => !candidates.some((other) => other !== level && weakerThan(other).includes(level)),
+  );
 }
 
 /** The levels that a kind of history can tell apart, and what each of them forbids in such a history. */
@@ -181,7 +185,7 @@ export interface Scale {
 }
 
 export const TIMED: Scale = {
-  levels: usual,
+  levels: COMMON,
   strongest: 'strict-serializable',
   definitionOf: (level) => LEVELS[level],
   nameOf: (level) => level,
@@ -190,7 +194,7 @@ export const TIMED: Scale = {
 /** The scale for histories without invocations. Each level means what it always does, but real time is unknown. */
 export const COMPLETIONS: Scale = {
   ...TIMED,
-  levels: usual.filter((level) => LEVELS[level].order !== 'real-time'),
+  levels: COMMON.filter((level) => LEVELS[level].order !== 'real-time'),
   strongest: 'strong-session-serializable',
   nameOf: (level) => (LEVELS[level].order === 'real-time' ? undefined : level),
 };
@@ -201,7 +205,7 @@ export const COMPLETIONS: Scale = {
  */
 export const TIMELESS: Scale = {
   // These tools have no cursor stability. On request, it is this scale's read committed without lost updates.
-  levels: usual.filter((level) => !/^(strong|strict|monotonic|cursor)-/.test(level)),
+  levels: COMMON.filter((level) => !/^(strong|strict|monotonic|cursor)-/.test(level)),
   strongest: 'serializable',
   definitionOf: (level) => ({
     forbids: LEVELS[level === 'read-committed' ? 'monotonic-atomic-view' : level].forbids,

@@ -33,8 +33,8 @@ export function findLostUpdates(transactions: Transactions, footprints: Footprin
   return pairs;
 }
 
-export function pairOf(one: number, other: number): string {
-  return one < other ? `${one} ${other}` : `${other} ${one}`;
+export function pairOf(first: number, second: number): string {
+  return first < second ? `${first} ${second}` : `${second} ${first}`;
 }
 
 /** Calls `report` for each transaction that replaced a version after another one had done so. */
@@ -45,36 +45,37 @@ function forEachLost(
 ): void {
   const { steps, keys } = transactions;
   const { seen, readStep, foundBy } = versions;
-  const seenAt = new Int32Array(steps.key.length).fill(NONE);
-  for (let read = 0; read < seen.length; read++) seenAt[readStep[read]] = seen[read];
+  const versionReadAt = new Int32Array(steps.key.length).fill(NONE);
+  for (let read = 0; read < seen.length; read++) versionReadAt[readStep[read]] = seen[read];
+  // A predicate read is one step with many reads, so these are grouped by step.
   const readsAt = foundBy && groupBy(readStep, steps.key.length);
   /** For each version, the first transaction that replaced it. */
-  const replaced = new Int32Array(versions.writer.length).fill(NONE);
+  const firstReplacer = new Int32Array(versions.writer.length).fill(NONE);
   /** For each key, the last transaction that used it, and the version that this transaction read before writing. */
-  const user = new Int32Array(keys.size).fill(NONE);
-  const latest = new Int32Array(keys.size);
+  const lastUser = new Int32Array(keys.size).fill(NONE);
+  const versionRead = new Int32Array(keys.size);
   const noteRead = (reader: number, key: number, version: number): void => {
-    if (user[key] !== reader || latest[key] !== WRITTEN) latest[key] = version;
-    user[key] = reader;
+    if (lastUser[key] !== reader || versionRead[key] !== WRITTEN) versionRead[key] = version;
+    lastUser[key] = reader;
   };
   for (let step = 0; step < steps.key.length; step++) {
     const key = steps.key.at(step);
-    const by = steps.transaction.at(step);
+    const transaction = steps.transaction.at(step);
     const found = foundBy?.(step);
     if (found !== undefined && readsAt !== undefined) {
       // A predicate read has read the keys that it returned.
-      for (const returned of found.keys()) noteRead(by, returned, NONE);
+      for (const returned of found.keys()) noteRead(transaction, returned, NONE);
       for (const read of readsAt.places.subarray(readsAt.starts[step], readsAt.starts[step + 1]))
-        if (found.has(keyOf[seen[read]])) noteRead(by, keyOf[seen[read]], seen[read]);
-    } else if (steps.f.at(step) === READ) noteRead(by, key, seenAt[step]);
+        if (found.has(keyOf[seen[read]])) noteRead(transaction, keyOf[seen[read]], seen[read]);
+    } else if (steps.f.at(step) === READ) noteRead(transaction, key, versionReadAt[step]);
     else if (steps.f.at(step) === WRITE) {
-      const version = user[key] === by ? latest[key] : NONE;
-      user[key] = by;
-      latest[key] = WRITTEN;
+      const version = lastUser[key] === transaction ? versionRead[key] : NONE;
+      lastUser[key] = transaction;
+      versionRead[key] = WRITTEN;
       // A read of the transaction's own later write is another anomaly, and the write does not replace that version.
-      if (version < 0 || versions.writer[version] === by) continue;
-      if (replaced[version] === NONE) replaced[version] = by;
-      else report({ key, version, writers: [replaced[version], by] });
+      if (version < 0 || versions.writer[version] === transaction) continue;
+      if (firstReplacer[version] === NONE) firstReplacer[version] = transaction;
+      else report({ key, version, writers: [firstReplacer[version], transaction] });
     }
   }
 }

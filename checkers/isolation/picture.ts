@@ -39,14 +39,14 @@ const COMMON_NAMES: Readonly<Partial<Record<string, string>>> = {
   internal: 'inconsistent transaction',
 };
 
-const GIVEN = {
+const ORDER_CLAUSES = {
   none: '',
   session: ', given the order within each client',
   'real-time': ', given when they ran',
 };
 
 /** Anomalies in which the transactions contradict each other, so that no single one is to blame. */
-const MUTUAL = ['lost-update', 'incompatible-order', 'cyclic-versions', 'no-version-order'];
+const MUTUAL_ANOMALIES = ['lost-update', 'incompatible-order', 'cyclic-versions', 'no-version-order'];
 
 /** `levels` names the requested levels that the anomaly breaks. It is empty if the question is about anomalies. */
 export function pictureOf(
@@ -59,16 +59,16 @@ export function pictureOf(
   const kind = kindOf(name);
   const meaning = MEANINGS[plainName(name)] ?? explanation;
   const broken = levels === '' ? '' : `; this violates ${levels}`;
-  const sentence = `${capitalized(kind)}: ${meaning}${GIVEN[orderIn(name)]}${broken}.`;
+  const sentence = `${capitalized(kind)}: ${meaning}${ORDER_CLAUSES[orderIn(name)]}${broken}.`;
   if (transactions.length === 0) return { kind, sentence };
   const calls = transactions.map(({ invoked }) => callAt(invoked, history));
-  const isMutual = cycle.length > 0 || MUTUAL.includes(name);
+  const isMutual = cycle.length > 0 || MUTUAL_ANOMALIES.includes(name);
   const reads = name === 'incompatible-order' ? forkedReads(calls) : [];
   const lanes: LanesFigure = {
     shape: 'lanes',
     title: `When the ${calls.length > LANES_MAX ? `first ${LANES_MAX} ` : ''}transactions ran`,
-    lanes: transactions.slice(0, LANES_MAX).map(({ name: own, text, outcome }, place) => ({
-      name: own,
+    lanes: transactions.slice(0, LANES_MAX).map(({ name: laneName, text, outcome }, place) => ({
+      name: laneName,
       marks: [
         callMark(
           calls[place],
@@ -105,11 +105,11 @@ function forkedReads(calls: readonly Call[]): string[] {
       .filter(([f]) => f === 'r'),
   );
   const { key: part } = calls[0].invoke;
-  for (const [, key, one] of first) {
+  for (const [, key, list] of first) {
     const name = showKey(part === undefined ? key : [part, key]);
-    for (const [, , other] of second.filter((step) => equal(step[1], key))) {
-      const at = forkOf(asList(one), asList(other));
-      if (at >= 0) return [one, other].map((list) => `r ${name} → ${showAround(asList(list), at)}`);
+    for (const [, , otherList] of second.filter((step) => equal(step[1], key))) {
+      const at = forkOf(asList(list), asList(otherList));
+      if (at >= 0) return [list, otherList].map((read) => `r ${name} → ${showAround(asList(read), at)}`);
     }
   }
   return [];

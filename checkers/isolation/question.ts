@@ -1,7 +1,7 @@
 /** What the user asks of a history: that it satisfies some levels, or that it has none of some anomalies. */
 import { UsageError } from '../../harness/base/errors.ts';
 import { worst, type Validity } from '../../harness/history/checker.ts';
-import { impliedBy, isCycle, levelWithout, orderIn, WRONG_RESPONSE } from './anomalies.ts';
+import { impliedBy, isCycle, weakestLevelForbidding, orderIn, WRONG_RESPONSE } from './anomalies.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { requireLevel } from './level-names.ts';
 import { TIMED, weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
@@ -14,7 +14,7 @@ export interface Question {
   readonly order: KnownOrder;
   judge(levels: Readonly<Record<Level, Validity>>, anomalies: readonly Anomaly[]): Validity;
   /** The weakest levels that forbid the requested kinds of cycles. Empty if the question is about levels. */
-  readonly without: readonly Level[];
+  readonly anomalyLevels: readonly Level[];
   /** Whether the answer depends on how transactions depend on each other. */
   readonly needsDependencies: boolean;
   /** Whether the anomaly makes the verdict false. */
@@ -23,8 +23,8 @@ export interface Question {
 
 const ORDERS: readonly KnownOrder[] = ['none', 'session', 'real-time'];
 
-const latest = (orders: readonly KnownOrder[]): KnownOrder =>
-  orders.reduce((one, other) => (ORDERS.indexOf(other) > ORDERS.indexOf(one) ? other : one), 'none');
+const strongestOrder = (orders: readonly KnownOrder[]): KnownOrder =>
+  ORDERS.findLast((order) => orders.includes(order)) ?? 'none';
 
 export function questionOf(
   options: {
@@ -41,19 +41,19 @@ export function questionOf(
     if (options.assume?.linearizableKeys === true)
       throw needsRealTime('the assumption of linearizable keys', 'leave it out, or assume sequential keys');
   }
-  if (anomalies === undefined) return ofLevels(consistency, scale);
+  if (anomalies === undefined) return levelQuestion(consistency, scale);
   const forbids = ({ name }: Anomaly): boolean =>
     name === WRONG_RESPONSE || anomalies.some((asked) => impliedBy(name).has(asked));
   const cycles = anomalies.filter(isCycle);
-  const without = cycles.flatMap((name) => scale.nameOf(levelWithout(name)) ?? []);
+  const anomalyLevels = cycles.flatMap((name) => scale.nameOf(weakestLevelForbidding(name)) ?? []);
   return {
     asked: [],
-    without,
-    order: latest(anomalies.map(orderIn)),
+    anomalyLevels,
+    order: strongestOrder(anomalies.map(orderIn)),
     needsDependencies: cycles.length > 0,
     judge(levels, found) {
       if (found.some(forbids)) return false;
-      return without.some((level) => levels[level] === 'unknown') ? 'unknown' : true;
+      return anomalyLevels.some((level) => levels[level] === 'unknown') ? 'unknown' : true;
     },
     forbids,
   };
@@ -65,19 +65,19 @@ function needsRealTime(what: string, remedy: string): UsageError {
   );
 }
 
-function ofLevels(consistency: readonly Level[], { nameOf, definitionOf }: Scale): Question {
+function levelQuestion(consistency: readonly Level[], { nameOf, definitionOf }: Scale): Question {
   const asked = consistency.map((level) => {
     const name = nameOf(requireLevel(level, 'consistency'));
     if (name !== undefined) return name;
     throw needsRealTime(level, 'choose a level that ignores real time');
   });
-  const all = new Set(asked.flatMap(weakerThan));
+  const required = new Set(asked.flatMap(weakerThan));
   return {
     asked,
-    without: [],
-    order: latest(asked.map((level) => definitionOf(level).order)),
+    anomalyLevels: [],
+    order: strongestOrder(asked.map((level) => definitionOf(level).order)),
     needsDependencies: true,
     judge: (levels) => worst(asked.map((level) => levels[level])),
-    forbids: ({ excludes }) => excludes.some((level) => all.has(level)),
+    forbids: ({ excludes }) => excludes.some((level) => required.has(level)),
   };
 }

@@ -32,28 +32,31 @@ export class Reasons {
   }
 
   /** The clearest reason for a ww, wr or rw edge. */
-  find({ from, to, kind }: Dependency): Reason | undefined {
-    const footprints = this.#footprints;
-    const { seen } = footprints.versions;
-    const reasons =
-      kind === WR
-        ? [...footprints.readsOf(to)].flatMap((read) => this.#readFrom(from, read))
-        : kind === RW
-          ? [...footprints.readsOf(from)].flatMap((read) => this.#replacedBy(to, seen[read], read))
-          : [...footprints.writesOf(from)].flatMap((version) => this.#replacedBy(to, version));
+  find(dependency: Dependency): Reason | undefined {
     const distance = ({ earlier, later, basis }: Reason): number =>
       basis === 'known' ? later - earlier : Infinity;
-    return reasons
-      .sort((one, other) => this.#rank(one) - this.#rank(other) || distance(one) - distance(other) || 0)
+    // Two infinite distances give NaN, which `|| 0` turns into a tie.
+    return this.#listReasons(dependency)
+      .sort((a, b) => this.#rank(a) - this.#rank(b) || distance(a) - distance(b) || 0)
       .at(0);
+  }
+
+  #listReasons({ from, to, kind }: Dependency): Reason[] {
+    const footprints = this.#footprints;
+    const { seen } = footprints.versions;
+    if (kind === WR) return [...footprints.readsOf(to)].flatMap((read) => this.#readFrom(from, read));
+    if (kind === RW)
+      return [...footprints.readsOf(from)].flatMap((read) => this.#replacedBy(to, seen[read], read));
+    return [...footprints.writesOf(from)].flatMap((version) => this.#replacedBy(to, version));
   }
 
   /** Lower is clearer. A phantom comes last, because the name of a cycle tells whether it needs one. */
   #rank({ read, basis }: Reason): number {
     const { versions } = this.#footprints;
     const isPhantom = read !== undefined && isUnreturned(this.#footprints, read);
-    const isSearch = read !== undefined && versions.foundBy?.(versions.readStep[read]) !== undefined;
-    return 4 * Number(isPhantom) + 2 * Number(basis === 'assumed') + Number(isSearch);
+    const isPredicateRead = read !== undefined && versions.foundBy?.(versions.readStep[read]) !== undefined;
+    // The weights compare the three properties in this order.
+    return 4 * Number(isPhantom) + 2 * Number(basis === 'assumed') + Number(isPredicateRead);
   }
 
   #readFrom(writer: number, read: number): Reason[] {
@@ -76,7 +79,10 @@ export class Reasons {
     const reason = { key, earlier, later, ...(read !== undefined && { read }) };
     if (footprints.isOrdered(earlier)) {
       if (later > earlier) return [{ ...reason, basis: 'known' }];
-    } else if (later !== earlier && footprints.readsOf(writer).some((own) => seen[own] === earlier))
+    } else if (
+      later !== earlier &&
+      footprints.readsOf(writer).some((writerRead) => seen[writerRead] === earlier)
+    )
       return [{ ...reason, basis: 'read' }];
     this.#assumedAfter ??= Map.groupBy(this.#assumed, ([first]) => first);
     const pair = this.#assumedAfter.get(earlier)?.find(([, second]) => writerOf[second] === writer);

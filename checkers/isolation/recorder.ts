@@ -19,7 +19,7 @@ import { findInitContradiction, isInit, needsPredicates, Predicates } from './ve
 import { Registers } from './versions/registers.ts';
 import {
   ABORTED,
-  ASKED,
+  UNANSWERED_READ,
   NEVER,
   Transactions,
   type ContentOptions,
@@ -51,7 +51,7 @@ export interface Recorded {
  * The open transaction of a process. The object is reused: if each transaction had a map entry of its own, the garbage
  * collector would keep many of them for a long time.
  */
-interface Open {
+interface OpenTransaction {
   transaction: number;
   /** The invocation. Undefined if no transaction is open. */
   entry: Operation | undefined;
@@ -62,10 +62,10 @@ export class TransactionRecorder {
   readonly transactions = new Transactions();
   #kind: ObjectKind | undefined;
   #contents: Contents | undefined;
-  /** Entries before the first write. */
-  #waiting: Operation[] = [];
+  /** Entries wait here until the kind of object is known. */
+  #entriesBeforeFirstWrite: Operation[] = [];
   /** The open transaction of each process, with its invocation. */
-  readonly #open = new Map<number, Open>();
+  readonly #open = new Map<number, OpenTransaction>();
 
   constructor(options: ContentOptions = {}) {
     this.#options = options;
@@ -75,7 +75,7 @@ export class TransactionRecorder {
     if (!isClient(entry)) return;
     requireNumber(entry, 'index');
     if (this.#contents === undefined) {
-      this.#waiting.push(entry);
+      this.#entriesBeforeFirstWrite.push(entry);
       const kind = kindOf(entry);
       if (kind !== undefined) this.#begin(kind);
       return;
@@ -90,13 +90,13 @@ export class TransactionRecorder {
   /** Ends the history: transactions that are still open count as crashed. */
   end(): Recorded {
     if (this.#contents === undefined) {
-      const isList = this.#waiting.some(({ value }) =>
+      const isList = this.#entriesBeforeFirstWrite.some(({ value }) =>
         stepsIn(value).some(([, , read]) => Array.isArray(read)),
       );
       this.#begin(isList ? 'list-append' : 'rw-register');
     }
     for (const { transaction, entry } of this.#open.values()) {
-      if (entry !== undefined) this.#leave(transaction, entry);
+      if (entry !== undefined) this.#recordInvocationSteps(transaction, entry);
     }
     this.#open.clear();
     const { transactions } = this;
@@ -110,8 +110,8 @@ export class TransactionRecorder {
     this.#kind = kind;
     this.#contents =
       kind === 'list-append' ? new Lists(transactions) : new Registers(transactions, this.#options);
-    for (const entry of this.#waiting) this.add(entry);
-    this.#waiting = [];
+    for (const entry of this.#entriesBeforeFirstWrite) this.add(entry);
+    this.#entriesBeforeFirstWrite = [];
   }
 
   #invoke(entry: TiedOperation, process: number): void {
@@ -121,7 +121,7 @@ export class TransactionRecorder {
     if (open === undefined) this.#open.set(process, { transaction, entry });
     else {
       // An invocation that was never completed may have taken effect.
-      if (open.entry !== undefined) this.#leave(open.transaction, open.entry);
+      if (open.entry !== undefined) this.#recordInvocationSteps(open.transaction, open.entry);
       open.transaction = transaction;
       open.entry = entry;
     }
@@ -142,11 +142,11 @@ export class TransactionRecorder {
     if (entry.type === 'ok') this.transactions.returned.set(transaction, entry.index);
     const hasSucceeded = entry.type === 'ok';
     const compare = isInit(invocation) ? findInitContradiction : findContradiction;
-    const how = hasSucceeded ? compare(invocation, entry) : undefined;
-    if (how !== undefined) this.#addWrongResponse(transaction, how);
+    const contradiction = hasSucceeded ? compare(invocation, entry) : undefined;
+    if (contradiction !== undefined) this.#addWrongResponse(transaction, contradiction);
     // The invocation of `init` names all keys. Its completion may leave some out.
     if (!hasSucceeded || isInit(invocation)) {
-      this.#leave(transaction, invocation);
+      this.#recordInvocationSteps(transaction, invocation);
       return;
     }
     this.transactions.firstStep.set(transaction, this.transactions.steps.key.length);
@@ -158,8 +158,8 @@ export class TransactionRecorder {
     this.transactions.endStep.set(transaction, this.transactions.steps.key.length);
   }
 
-  #addWrongResponse(transaction: number, how: string): void {
-    const explain = (): string => `the response to T1 ${how}`;
+  #addWrongResponse(transaction: number, contradiction: string): void {
+    const explain = (): string => `the response to T1 ${contradiction}`;
     this.transactions.findings.add(WRONG_RESPONSE, ['read-uncommitted'], [transaction], explain);
   }
 
@@ -167,14 +167,14 @@ export class TransactionRecorder {
     return this.#contents instanceof Predicates ? this.#contents.stepsOf(entry, transaction) : stepsOf(entry);
   }
 
-  /** Records the steps of a transaction that did not commit, as far as its invocation has them. */
-  #leave(transaction: number, entry: Operation): void {
+  /** Records the steps that a transaction's invocation names. Its reads have no results. */
+  #recordInvocationSteps(transaction: number, entry: Operation): void {
     const { transactions } = this;
     transactions.firstStep.set(transaction, transactions.steps.key.length);
     for (const step of this.#stepsOf(entry, transaction)) {
       const key = this.#keyOf(entry, step);
       if (this.#isWrite(entry, step)) this.#contents?.write(transaction, key, step[2] ?? null);
-      else transactions.addStep(transaction, key, ASKED, 0);
+      else transactions.addStep(transaction, key, UNANSWERED_READ, 0);
     }
     transactions.endStep.set(transaction, transactions.steps.key.length);
   }
@@ -224,7 +224,7 @@ export class StepRecorder implements StepSink, Recorded {
     const key = transactions.keys.idOf(name);
     if (isWrite) contents.write(transaction, key, value);
     else if (this.#hasCommitted) contents.read(transaction, key, value);
-    else transactions.addStep(transaction, key, ASKED, 0);
+    else transactions.addStep(transaction, key, UNANSWERED_READ, 0);
     transactions.endStep.set(transaction, transactions.steps.key.length);
   }
 }

@@ -1,10 +1,10 @@
 /** Collects the anomalies of a history, groups those of one kind, and explains the first of each. */
 import { getOrInsert } from '../../harness/base/collections.ts';
-import { nameOf, type CycleName } from './anomalies.ts';
+import { classifyCycle, type CycleName } from './anomalies.ts';
 import type { Cycle, Dependency } from './graph/cycles.ts';
 import type { Evidence } from './decide.ts';
 import type { DependencyEvidence, Explainer, Naming, TransactionEvidence } from './explain.ts';
-import { EXPLAINED, type FindingKind } from './findings.ts';
+import { EXAMPLES_MAX, type FindingKind } from './findings.ts';
 import { CONCLUDED, isOrder, SESSION } from './graph/graph.ts';
 import { LEVELS, weakerThan, type KnownOrder, type Level } from './levels.ts';
 import { ORDER, type Refutation } from './version-orders/problem.ts';
@@ -58,42 +58,42 @@ export class AnomalyReport {
   }
 
   addFindings({ name, excludes, count, examples }: FindingKind): void {
-    const all = this.#kind(name, excludes);
-    all.count += count;
+    const anomaly = this.#anomalyFor(name, excludes);
+    anomaly.count += count;
     for (const { transactions, explanation, read } of examples) {
       const evidence = transactions.map((transaction, place) =>
         this.#explainer.transaction(transaction, `T${place + 1}`),
       );
       const excerpt = read && this.#explainer.quoteRead(transactions[0], read.key, read.value);
       if (excerpt !== undefined) evidence[0] = { ...evidence[0], text: excerpt };
-      if (all.examples.length < EXPLAINED)
-        all.examples.push({ explanation, transactions: evidence, cycle: [] });
+      if (anomaly.examples.length < EXAMPLES_MAX)
+        anomaly.examples.push({ explanation, transactions: evidence, cycle: [] });
     }
   }
 
   addCycle({ name, excludes }: CycleName, cycle: Cycle): void {
-    const all = this.#kind(name, excludes);
-    all.count += 1;
-    if (all.examples.length < EXPLAINED) all.examples.push(this.#cycle(cycle));
+    const anomaly = this.#anomalyFor(name, excludes);
+    anomaly.count += 1;
+    if (anomaly.examples.length < EXAMPLES_MAX) anomaly.examples.push(this.#describeCycle(cycle));
   }
 
   /** Why the level does not hold: an anomaly that was added before, or else the evidence from decide.ts. */
   violation(level: Level, evidence: Evidence | undefined): Violation {
     const shown = this.anomalies.find(({ excludes }) =>
-      excludes.some((one) => weakerThan(level).includes(one)),
+      excludes.some((excluded) => weakerThan(level).includes(excluded)),
     );
     if (shown !== undefined) return { level, anomaly: shown.name, example: shown.examples[0] };
     if (evidence === undefined) return { level, anomaly: 'no-version-order', example: SINGLE_MISS };
     if ('conclusions' in evidence) {
       const anomaly = LEVELS[level].forbids === 'causal' ? 'causality-violation' : 'fractured-read';
-      return { level, anomaly, example: this.#cycle(evidence.cycle, evidence.conclusions) };
+      return { level, anomaly, example: this.#describeCycle(evidence.cycle, evidence.conclusions) };
     }
     if ('cycle' in evidence) {
       const hasPhantom = evidence.cycle.some((dependency) => this.#explainer.isPhantom(dependency));
-      const { name } = nameOf(evidence.cycle, this.#findOrder(level), hasPhantom);
-      return { level, anomaly: name, example: this.#cycle(evidence.cycle) };
+      const { name } = classifyCycle(evidence.cycle, this.#findOrder(level), hasPhantom);
+      return { level, anomaly: name, example: this.#describeCycle(evidence.cycle) };
     }
-    return this.#refuted(level, evidence);
+    return this.#describeRefutation(level, evidence);
   }
 
   /** The evidence against a level uses that level's order, even if the user asked for a weaker order. */
@@ -101,62 +101,77 @@ export class AnomalyReport {
     return LEVELS[level].order === 'real-time' ? 'real-time' : this.#asked;
   }
 
-  #cycle(cycle: Cycle, conclusions: readonly Conclusion[] = []): AnomalyExample {
+  #describeCycle(cycle: Cycle, conclusions: readonly Conclusion[] = []): AnomalyExample {
     const names = new Names();
-    const steps = withoutDetours(cycle, isOrder).map((dependency) => {
+    const steps = mergeTimeEdges(cycle, isOrder).map((dependency) => {
       const { from, to, kind } = dependency;
       const concluded = conclusions.find(({ earlier, later }) => earlier === from && later === to);
       if (kind !== CONCLUDED || concluded === undefined)
         return this.#explainer.dependency(dependency, names.of);
       return this.#explainer.conclusion(concluded, names.of);
     });
-    return { explanation: inWords(steps), transactions: this.#transactions(names, steps), cycle: steps };
+    return {
+      explanation: inWords(steps),
+      transactions: this.#describeTransactions(names, steps),
+      cycle: steps,
+    };
   }
 
-  #kind(name: string, excludes: readonly Level[]): GrowingAnomaly {
+  #anomalyFor(name: string, excludes: readonly Level[]): GrowingAnomaly {
     const id = `${name} ${excludes.join()}`;
     return getOrInsert(this.#anomalies, id, () => ({ name, excludes, count: 0, examples: [] }));
   }
 
   /** The named transactions, each cut down to the steps that these dependencies concern. */
-  #transactions(names: Names, told: readonly DependencyEvidence[]): readonly TransactionEvidence[] {
-    const keys = told.flatMap(({ key }) => (key === undefined ? [] : [key]));
+  #describeTransactions(
+    names: Names,
+    mentioned: readonly DependencyEvidence[],
+  ): readonly TransactionEvidence[] {
+    const keys = mentioned.flatMap(({ key }) => (key === undefined ? [] : [key]));
     return [...names.all].map(([transaction, name]) => this.#explainer.transaction(transaction, name, keys));
   }
 
-  #refuted(level: Level, { refutation, members, keys }: Refuted): Violation {
+  #describeRefutation(level: Level, { refutation, members, keys }: Refuted): Violation {
     const names = new Names();
-    const told: DependencyEvidence[] = [];
+    const mentioned: DependencyEvidence[] = [];
     let hasPhantom = false;
-    const steps = (cycle: RefutedCycle): readonly DependencyEvidence[] => {
-      const found = withoutDetours(cycle, (kind) => kind === ORDER).map(({ from, to, kind, key }) => {
+    const describeSteps = (cycle: RefutedCycle): readonly DependencyEvidence[] => {
+      const found = mergeTimeEdges(cycle, (kind) => kind === ORDER).map(({ from, to, kind, key }) => {
         const dependency = { from: members[from], to: members[to], kind: kind === ORDER ? SESSION : kind };
         const supposed = key === undefined ? undefined : keys[key];
         hasPhantom ||= this.#explainer.isPhantom(dependency, supposed);
         return this.#explainer.dependency(dependency, names.of, supposed);
       });
-      told.push(...found);
+      mentioned.push(...found);
       return found;
     };
-    const inCase = (one: Refutation, depth: number): string => {
-      if ('cycle' in one) return inWords(steps(one.cycle));
-      const among = 'among' in one ? one.among.map((member) => names.of(members[member])) : [];
-      if ('among' in one) return `what ${among.join(', ')} wrote has no possible order`;
-      if (depth === CASES_DEEP) return 'every order of the other versions also creates a dependency cycle';
-      const key = this.#explainer.nameOf(keys[one.key]);
-      const [first, second] = one.cases.map(({ earlier, later, refutation: why }) => {
-        const [before, after] = [names.of(members[earlier]), names.of(members[later])];
-        return `if ${before} wrote ${key} before ${after}, then ${inCase(why, depth + 1)}`;
+    const describeCase = (current: Refutation, depth: number): string => {
+      if ('cycle' in current) return inWords(describeSteps(current.cycle));
+      if ('among' in current) {
+        const among = current.among.map((member) => names.of(members[member]));
+        return `what ${among.join(', ')} wrote has no possible order`;
+      }
+      if (depth === CASE_DEPTH_MAX)
+        return 'every order of the other versions also creates a dependency cycle';
+      const key = this.#explainer.nameOf(keys[current.key]);
+      const [first, second] = current.cases.map(({ earlier, later, refutation: why }) => {
+        const before = names.of(members[earlier]);
+        const after = names.of(members[later]);
+        return `if ${before} wrote ${key} before ${after}, then ${describeCase(why, depth + 1)}`;
       });
       return `${first}. But ${second}`;
     };
-    const explanation = inCase(refutation, 0);
+    const explanation = describeCase(refutation, 0);
     const isCycle = 'cycle' in refutation;
-    const cycle = isCycle ? steps(refutation.cycle) : [];
+    const cycle = isCycle ? describeSteps(refutation.cycle) : [];
     const anomaly = isCycle
-      ? nameOf(refutation.cycle, this.#findOrder(level), hasPhantom).name
+      ? classifyCycle(refutation.cycle, this.#findOrder(level), hasPhantom).name
       : 'no-version-order';
-    return { level, anomaly, example: { explanation, transactions: this.#transactions(names, told), cycle } };
+    return {
+      level,
+      anomaly,
+      example: { explanation, transactions: this.#describeTransactions(names, mentioned), cycle },
+    };
   }
 }
 
@@ -172,7 +187,7 @@ const SINGLE_MISS: AnomalyExample = {
 };
 
 /** How many levels of nested cases are put into words. */
-const CASES_DEEP = 2;
+const CASE_DEPTH_MAX = 2;
 
 class Names {
   readonly all = new Map<number, string>();
@@ -182,18 +197,18 @@ class Names {
 }
 
 /** Merges consecutive time edges into one, which leaves out transactions that only lie between two others in time. */
-function withoutDetours<Step extends Dependency>(
+function mergeTimeEdges<Step extends Dependency>(
   cycle: readonly Step[],
   isTime: (kind: number) => boolean,
 ): readonly Step[] {
-  const short: Step[] = [];
+  const merged: Step[] = [];
   for (const step of cycle) {
-    const last = short.at(-1);
+    const last = merged.at(-1);
     if (last !== undefined && isTime(last.kind) && isTime(step.kind))
-      short.splice(-1, 1, { ...last, to: step.to });
-    else short.push(step);
+      merged.splice(-1, 1, { ...last, to: step.to });
+    else merged.push(step);
   }
-  return short;
+  return merged;
 }
 
 function inWords(steps: readonly DependencyEvidence[]): string {

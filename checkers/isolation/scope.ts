@@ -3,8 +3,8 @@
  * graph. Other levels take turns with a requested one that is slow, and get a short time after the verdict.
  */
 import { firstSliceMs, limitTo } from '../common/turns.ts';
-import { Judge, type Case } from './decide.ts';
-import { hasDependency } from './doubts.ts';
+import { Judge, type JudgedHistory } from './decide.ts';
+import { hasDependency } from './unknown-reasons.ts';
 import type { FindingKind } from './findings.ts';
 import { findAssumedOrder, type Assumptions, type VersionPair } from './graph/assumptions.ts';
 import type { CyclicParts } from './graph/cyclic-parts.ts';
@@ -18,12 +18,13 @@ import type { ObjectKind } from './recorder.ts';
 import { NO_WRITER } from './versions/versions.ts';
 
 /** The patterns that need neither anti-dependencies nor lost updates. */
-const WEAK: readonly Pattern[] = ['writes', 'no-rw', 'seen-then-missed', 'partly-seen', 'causal'];
+const WEAK_PATTERNS: readonly Pattern[] = ['writes', 'no-rw', 'seen-then-missed', 'partly-seen', 'causal'];
 
 /** The default time for the other levels, in first slices: five seconds, and more for a long history. */
 const OTHERS_SLICES = 25;
 
-export interface Inquiry extends Pick<Case, 'transactions' | 'footprints' | 'scale'> {
+/** A history, and what the user asks about it. */
+export interface Inquiry extends Pick<JudgedHistory, 'transactions' | 'footprints' | 'scale'> {
   readonly remainingMs: () => number;
   readonly question: Question;
   readonly kind: ObjectKind;
@@ -53,20 +54,24 @@ export function findingsOf({ transactions, scale }: Inquiry): readonly FindingKi
 }
 
 export function decideQuestion(inquiry: Inquiry): Decided {
-  return decideCheaply(inquiry) ?? decideAny(inquiry);
+  return decideOnReadsFromGraph(inquiry) ?? decideOnFullGraph(inquiry);
 }
 
-/** Undefined if the smaller graph does not answer the question. */
-function decideCheaply(inquiry: Inquiry): Decided | undefined {
+/**
+ * The shortcut for registers, on a graph without anti-dependencies. It applies if only weak levels are wanted, or if
+ * the history is serial. Undefined if it does not apply, or if it is too slow.
+ */
+function decideOnReadsFromGraph(inquiry: Inquiry): Decided | undefined {
   const { transactions, footprints, scale, question, kind, assume, othersMs } = inquiry;
   const { asked, order } = question;
   if (kind !== 'rw-register' || Object.keys(assume).length > 0) return undefined;
-  const isWeak = (level: Level): boolean => WEAK.includes(scale.definitionOf(level).forbids);
+  const isWeak = (level: Level): boolean => WEAK_PATTERNS.includes(scale.definitionOf(level).forbids);
   const areWeak = othersMs === 0 && asked.length > 0 && asked.every(isWeak);
   if (!areWeak && !isSerial(inquiry)) return undefined;
   const graph = readsFrom(transactions, footprints, areWeak && order === 'real-time');
   if (!hasDependency(graph)) return undefined;
-  const judge = judgeOf(inquiry, { graph, assumed: [], lacksMisses: true });
+  const judge = createJudge(inquiry, { graph, assumed: [], lacksAntiDependencies: true });
+  // A serial history satisfies every level.
   if (!areWeak) for (const level of levelsOf(inquiry).flatMap(weakerThan)) judge.verdicts.set(level, true);
   // Causality is slow with thousands of sessions, and a stronger level may then be quicker.
   const isSettled = judge.decide(
@@ -94,25 +99,25 @@ function isSerial({ transactions: { firstStep, findings }, footprints }: Inquiry
   return true;
 }
 
-function decideAny(inquiry: Inquiry): Decided {
+function decideOnFullGraph(inquiry: Inquiry): Decided {
   const { transactions, footprints, scale, assume } = inquiry;
   const lost = findLostUpdates(transactions, footprints);
   const assumed = findAssumedOrder(transactions, footprints, assume);
   const graph = dependencies(transactions, footprints, assumed, scale === TIMED);
-  const judge = judgeOf(inquiry, { graph, assumed, lacksMisses: false });
+  const judge = createJudge(inquiry, { graph, assumed, lacksAntiDependencies: false });
   decideLevels(judge, inquiry, levelsOf(inquiry));
   return { judge, graph, lost, assumed };
 }
 
-function decideLevels(judge: Judge, inquiry: Inquiry, all: readonly Level[]): void {
+function decideLevels(judge: Judge, inquiry: Inquiry, reported: readonly Level[]): void {
   const { transactions, question, othersMs, remainingMs } = inquiry;
   const briefMs = OTHERS_SLICES * firstSliceMs(transactions.steps.key.length);
-  const briefly = limitTo(briefMs, remainingMs);
+  const briefRemainingMs = limitTo(briefMs, remainingMs);
   // One violated level settles the verdict, so the other requested ones must not take long.
   const hasFailed = (): boolean => question.asked.some((level) => judge.verdicts.get(level) === false);
-  const wanted = [...question.asked, ...question.without];
-  judge.decide(wanted, () => (hasFailed() ? briefly() : remainingMs()), all);
-  judge.decide(all, limitTo(othersMs ?? briefMs, remainingMs));
+  const wanted = [...question.asked, ...question.anomalyLevels];
+  judge.decide(wanted, () => (hasFailed() ? briefRemainingMs() : remainingMs()), reported);
+  judge.decide(reported, limitTo(othersMs ?? briefMs, remainingMs));
 }
 
 /**
@@ -121,34 +126,38 @@ function decideLevels(judge: Judge, inquiry: Inquiry, all: readonly Level[]): vo
  */
 export function allowPhantoms(inquiry: Inquiry, { judge, assumed }: Decided): CyclicParts {
   const { transactions, scale, question } = inquiry;
-  const open = levelsOf(inquiry).filter(
+  const unsatisfied = levelsOf(inquiry).filter(
     (level) => ALLOW_PHANTOMS.includes(level) && judge.verdicts.get(level) !== true,
   );
-  if (open.length === 0 && judge.known.of('real-time').part.nodes === 0) return judge.known;
+  if (unsatisfied.length === 0 && judge.known.of('real-time').part.nodes === 0) return judge.known;
   const footprints = removePhantoms(inquiry.footprints);
   if (footprints === inquiry.footprints) return judge.known;
-  const asked = question.asked.filter((level) => open.includes(level));
-  const lenient = { ...inquiry, footprints, question: { ...question, asked, without: [] } };
+  const asked = question.asked.filter((level) => unsatisfied.includes(level));
+  const phantomFree = { ...inquiry, footprints, question: { ...question, asked, anomalyLevels: [] } };
   const graph = dependencies(transactions, footprints, assumed, scale === TIMED);
-  const second = judgeOf(lenient, { graph, assumed, lacksMisses: false });
-  decideLevels(second, lenient, open);
-  for (const level of ALLOW_PHANTOMS.filter((one) => judge.verdicts.get(one) !== true)) {
-    const valid = second.verdicts.get(level);
-    const evidence = second.evidence.get(level);
-    // What spoke against this level still speaks against the stronger ones that forbid phantoms.
+  const phantomFreeJudge = createJudge(phantomFree, { graph, assumed, lacksAntiDependencies: false });
+  decideLevels(phantomFreeJudge, phantomFree, unsatisfied);
+  for (const level of ALLOW_PHANTOMS.filter((candidate) => judge.verdicts.get(candidate) !== true)) {
+    const valid = phantomFreeJudge.verdicts.get(level);
+    const evidence = phantomFreeJudge.evidence.get(level);
+    // The evidence with phantoms still counts against the stronger levels that forbid them.
     const withPhantoms = judge.evidence.get(level);
-    for (const one of strongerThan(level).filter((other) => !ALLOW_PHANTOMS.includes(other)))
-      if (withPhantoms !== undefined && !judge.evidence.has(one)) judge.evidence.set(one, withPhantoms);
+    for (const stronger of strongerThan(level).filter((other) => !ALLOW_PHANTOMS.includes(other)))
+      if (withPhantoms !== undefined && !judge.evidence.has(stronger))
+        judge.evidence.set(stronger, withPhantoms);
     judge.verdicts.delete(level);
     judge.evidence.delete(level);
     if (valid === true) judge.verdicts.set(level, true);
-    if (valid === false) for (const one of strongerThan(level)) judge.verdicts.set(one, false);
+    if (valid === false) for (const stronger of strongerThan(level)) judge.verdicts.set(stronger, false);
     if (evidence !== undefined) judge.evidence.set(level, evidence);
   }
-  return second.known;
+  return phantomFreeJudge.known;
 }
 
-function judgeOf(inquiry: Inquiry, edges: Pick<Case, 'graph' | 'assumed' | 'lacksMisses'>): Judge {
+function createJudge(
+  inquiry: Inquiry,
+  edges: Pick<JudgedHistory, 'graph' | 'assumed' | 'lacksAntiDependencies'>,
+): Judge {
   const excluded = findingsOf(inquiry).flatMap(({ excludes }) => excludes);
   return new Judge({ ...inquiry, ...edges, areLists: inquiry.kind === 'list-append' }, excluded);
 }

@@ -20,7 +20,7 @@ export function summaryOf(asked: readonly Level[], outcome: Outcome): string {
     const question = asked.length === 0 ? '' : ` The check was for ${listed(asked)}.`;
     return (
       `Isolation is unknown: ${why ?? ''}.${question}` +
-      othersOf({ ...outcome, strongest: [], isComplete: false })
+      describeOtherLevels({ ...outcome, strongest: [], isComplete: false })
     );
   }
   if (asked.length === 0) {
@@ -29,12 +29,12 @@ export function summaryOf(asked: readonly Level[], outcome: Outcome): string {
   }
   const answer = valid ? `satisfies ${listed(asked)}` : `does not satisfy ${listed(asked, 'or')}`;
   const named = [...outcome.strongest, ...outcome.violated.map(({ level }) => level)];
-  const isAll = !outcome.isComplete && named.every((level) => asked.includes(level));
-  return `The history ${answer}.${isAll ? '' : othersOf(outcome)}`;
+  const hasNothingToAdd = !outcome.isComplete && named.every((level) => asked.includes(level));
+  return `The history ${answer}.${hasNothingToAdd ? '' : describeOtherLevels(outcome)}`;
 }
 
 /** Which other levels hold, and which do not. */
-function othersOf({ strongest, violated, isComplete }: Outcome): string {
+function describeOtherLevels({ strongest, violated, isComplete }: Outcome): string {
   const failing = violated.map(({ level }) => level);
   if (!isComplete) {
     const known = strongest.length === 0 ? '' : ` Known to hold: ${listed(strongest)}.`;

@@ -12,6 +12,8 @@ import { NO_WRITER, type Versions } from './versions/versions.ts';
 
 export type SearchedPattern = VersionOrderProblem['forbids'];
 
+const NO_COMPONENT = -1;
+
 /** Whether some key has two versions or more whose order is unknown. */
 export function hasUnknownOrder({ keys, first, ordered }: Versions): boolean {
   for (let key = 0; key < keys; key++) if (first[key + 1] - ordered[key] > 1) return true;
@@ -20,15 +22,15 @@ export function hasUnknownOrder({ keys, first, ordered }: Versions): boolean {
 
 /** Like `hasUnknownOrder`, for versions written within one component. Between components, the order does not matter. */
 export function hasUnknownOrderIn(part: CyclicPart, { keys, first, ordered, writer }: Versions): boolean {
-  const componentOf = new Int32Array(part.transactions).fill(NO_WRITER);
+  const componentOf = new Int32Array(part.transactions).fill(NO_COMPONENT);
   for (const [node, original] of part.original.entries()) {
     if (original < part.transactions) componentOf[original] = part.component[node];
   }
   for (let key = 0; key < keys; key++) {
     const met = new Set<number>();
     for (let version = ordered[key]; version < first[key + 1]; version++) {
-      const component = writer[version] === NO_WRITER ? NO_WRITER : componentOf[writer[version]];
-      if (component === NO_WRITER) continue;
+      const component = writer[version] === NO_WRITER ? NO_COMPONENT : componentOf[writer[version]];
+      if (component === NO_COMPONENT) continue;
       if (met.has(component)) return true;
       met.add(component);
     }
@@ -36,7 +38,7 @@ export function hasUnknownOrderIn(part: CyclicPart, { keys, first, ordered, writ
   return false;
 }
 
-interface Question {
+interface ProblemSource {
   readonly transactions: Transactions;
   readonly versions: Versions;
   /** The transactions among which the order matters. */
@@ -54,19 +56,20 @@ export interface PosedProblem {
   readonly keys: readonly number[];
 }
 
-export function poseProblem(question: Question): PosedProblem {
-  const { transactions, part, forbids } = question;
+/** The problem has its own numbers for nodes. `members` maps its transactions back to those of the history. */
+export function poseProblem(source: ProblemSource): PosedProblem {
+  const { transactions, part, forbids } = source;
   /** Transactions first, then junctions, each in order of invocation. */
-  const nodes = part.original
-    .map((_, node) => node)
-    .sort((one, other) => part.original[one] - part.original[other]);
-  const names = new Int32Array(part.nodes);
-  for (const [name, node] of nodes.entries()) names[node] = name;
+  const nodes = part.original.map((_, node) => node).sort((a, b) => part.original[a] - part.original[b]);
+  const problemNodeOf = new Int32Array(part.nodes);
+  for (const [problemNode, node] of nodes.entries()) problemNodeOf[node] = problemNode;
   const isTransaction = (node: number): boolean => part.original[node] < transactions.length;
-  const count = nodes.findIndex((node) => !isTransaction(node));
-  const members = nodes.subarray(0, count === -1 ? nodes.length : count).map((node) => part.original[node]);
-  const edges = certainEdges(question, names);
-  const versioned = versionedKeys(question, members);
+  const firstJunction = nodes.findIndex((node) => !isTransaction(node));
+  const members = nodes
+    .subarray(0, firstJunction === -1 ? nodes.length : firstJunction)
+    .map((node) => part.original[node]);
+  const edges = certainEdges(source, problemNodeOf);
+  const versioned = versionedKeys(source, members);
   const problem = {
     nodes: part.nodes,
     transactions: members.length,
@@ -87,26 +90,32 @@ interface Edges {
 }
 
 /** The edges that hold under every version order, with the nodes renumbered for the problem. */
-function certainEdges({ transactions, part, areLists, order }: Question, names: Int32Array): Edges {
+function certainEdges(
+  { transactions, part, areLists, order }: ProblemSource,
+  problemNodeOf: Int32Array,
+): Edges {
   const count = part.edges.length;
   const edges: Edges = { from: new Ints(count), to: new Ints(count), kind: new Ints(count) };
   const add = (from: number, to: number, kind: number): void => {
-    edges.from.push(names[from]);
-    edges.to.push(names[to]);
+    edges.from.push(problemNodeOf[from]);
+    edges.to.push(problemNodeOf[to]);
     edges.kind.push(kind);
   };
   const isJunction = (node: number): boolean => part.original[node] >= transactions.length;
   for (let node = 0; node < part.nodes; node++) {
     for (let at = part.starts[node]; at < part.starts[node + 1]; at++) {
-      const [to, kind] = [targetOf(part.edges[at]), kindOf(part.edges[at])];
+      const to = targetOf(part.edges[at]);
+      const kind = kindOf(part.edges[at]);
+      // For registers, ww and rw edges are left out, because the search derives them from the order that it chooses.
       if (kind === WW_UNSURE) {
         if (areLists) add(node, to, WW);
       } else if (kind >= SESSION) {
-        const counts = kind === SESSION ? order !== 'none' : order === 'real-time';
-        if (counts) add(node, to, ORDER);
+        const isOrderRequired = kind === SESSION ? order !== 'none' : order === 'real-time';
+        if (isOrderRequired) add(node, to, ORDER);
       } else if (kind === WR || areLists) {
         // In the problem, only real-time edges may pass through junctions.
-        for (const target of isJunction(to) ? beyond(part, to, isJunction) : [to]) add(node, target, kind);
+        for (const target of isJunction(to) ? transactionsBehind(part, to, isJunction) : [to])
+          add(node, target, kind);
       }
     }
   }
@@ -114,7 +123,7 @@ function certainEdges({ transactions, part, areLists, order }: Question, names: 
 }
 
 /** The transactions to which a junction leads. */
-function beyond(
+function transactionsBehind(
   part: CyclicPart,
   junction: number,
   isJunction: (node: number) => boolean,
@@ -128,7 +137,7 @@ function beyond(
   return found;
 }
 
-const NO_NAME = -1;
+const NOT_A_MEMBER = -1;
 /** Shared by the versions that no transaction read. */
 const NO_READERS: number[] = [];
 
@@ -138,41 +147,41 @@ interface NumberedKey {
 }
 
 function versionedKeys(
-  { transactions, versions, areLists }: Question,
+  { transactions, versions, areLists }: ProblemSource,
   members: Int32Array,
 ): readonly NumberedKey[] {
-  const names = new Int32Array(transactions.length).fill(NO_NAME);
-  for (const [name, member] of members.entries()) names[member] = name;
+  const memberOf = new Int32Array(transactions.length).fill(NOT_A_MEMBER);
+  for (const [number, member] of members.entries()) memberOf[member] = number;
   const keys: NumberedKey[] = [];
   for (let key = 0; key < versions.keys; key++) {
-    const found = versionedKey(versions, key, names);
+    const found = versionedKey(versions, key, memberOf);
     if (found.writers.length > (areLists ? 1 : 0)) keys.push({ key, versions: found });
   }
   return keys;
 }
 
-function versionedKey(versions: Versions, key: number, names: Int32Array): VersionedKey {
+function versionedKey(versions: Versions, key: number, memberOf: Int32Array): VersionedKey {
   const { first, ordered, writer, firstRead, reader, seen } = versions;
   const writers: number[] = [];
   /** For each version of unknown order, the index of its writer in `writers`. */
   const places: number[] = [];
   for (let version = ordered[key]; version < first[key + 1]; version++) {
-    const name = writer[version] === NO_WRITER ? NO_NAME : names[writer[version]];
-    places.push(name === NO_NAME ? NO_NAME : writers.push(name) - 1);
+    const member = writer[version] === NO_WRITER ? NOT_A_MEMBER : memberOf[writer[version]];
+    places.push(member === NOT_A_MEMBER ? NOT_A_MEMBER : writers.push(member) - 1);
   }
   const readers = writers.map(() => NO_READERS);
   const initial: number[] = [];
   for (let read = firstRead[key]; read < firstRead[key + 1]; read++) {
-    const name = names[reader[read]];
-    if (name === NO_NAME) continue;
-    const place = seen[read] < ordered[key] ? NO_NAME : places[seen[read] - ordered[key]];
+    const member = memberOf[reader[read]];
+    if (member === NOT_A_MEMBER) continue;
+    const place = seen[read] < ordered[key] ? NOT_A_MEMBER : places[seen[read] - ordered[key]];
     // A transaction may read a version several times, one after another.
-    if (place !== NO_NAME) {
+    if (place !== NOT_A_MEMBER) {
       const others = readers[place];
-      if (writers[place] === name || others.at(-1) === name) continue;
-      if (others === NO_READERS) readers[place] = [name];
-      else others.push(name);
-    } else if (seen[read] === first[key] && initial.at(-1) !== name) initial.push(name);
+      if (writers[place] === member || others.at(-1) === member) continue;
+      if (others === NO_READERS) readers[place] = [member];
+      else others.push(member);
+    } else if (seen[read] === first[key] && initial.at(-1) !== member) initial.push(member);
   }
   return { writers: Int32Array.from(writers), readers, initial };
 }
@@ -187,20 +196,21 @@ function likelyOrder(
 ): Pick<VersionOrderProblem, 'likely' | 'earliest'> {
   const ends = members.map((member) => transactions.returned.at(member));
   const last = ends.reduce((latest, end) => (end === NEVER ? latest : Math.max(latest, end)), 0);
-  const nameAt = new Int32Array(last + 1).fill(NO_NAME);
-  for (const [name, end] of ends.entries()) if (end !== NEVER) nameAt[end] = name;
+  const memberReturningAt = new Int32Array(last + 1).fill(NOT_A_MEMBER);
+  for (const [number, end] of ends.entries()) if (end !== NEVER) memberReturningAt[end] = number;
   const likely = new Int32Array(members.length);
   /** How many transactions returned before each history index. */
-  const count = new Int32Array(last + 2);
+  const returnedBefore = new Int32Array(last + 2);
   for (let index = 0; index <= last; index++) {
-    const name = nameAt[index];
-    if (name !== NO_NAME) likely[name] = count[index];
-    count[index + 1] = count[index] + (name === NO_NAME ? 0 : 1);
+    const number = memberReturningAt[index];
+    if (number !== NOT_A_MEMBER) likely[number] = returnedBefore[index];
+    returnedBefore[index + 1] = returnedBefore[index] + (number === NOT_A_MEMBER ? 0 : 1);
   }
-  let place = count[last + 1];
-  for (const [name, end] of ends.entries()) if (end === NEVER) likely[name] = place++;
-  const earliest = members.map((member, name) =>
-    Math.min(likely[name], count[Math.min(transactions.began(member), last)]),
+  // Crashed transactions come last.
+  let place = returnedBefore[last + 1];
+  for (const [number, end] of ends.entries()) if (end === NEVER) likely[number] = place++;
+  const earliest = members.map((member, number) =>
+    Math.min(likely[number], returnedBefore[Math.min(transactions.began(member), last)]),
   );
   return { likely, earliest };
 }

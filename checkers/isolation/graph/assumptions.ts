@@ -1,7 +1,7 @@
 /**
  * Orders of versions that follow from what the user knows about the system. Reads of registers do not tell in which
- * order the values were written. But if each key is linearizable, then a value that was read after another one had been
- * read or written came later; and so on.
+ * order the values were written. But if each key is linearizable, for example, then the value that a transaction reads
+ * is at least as new as every value that was read or written before the transaction began.
  *
  * The assumptions give pairs of versions, the earlier one first. If these contradict each other, that is an anomaly of
  * its own (`cyclic-versions`), and the contradicting pairs are left out.
@@ -62,7 +62,8 @@ export function addAssumed(
     addTo(readers, version, versions.reader[read]);
   }
   for (const [earlier, later] of pairs) {
-    const [from, to] = [versions.writer[earlier], versions.writer[later]];
+    const from = versions.writer[earlier];
+    const to = versions.writer[later];
     if (to === NO_WRITER) continue;
     if (from !== NO_WRITER) graph.add(from, to, WW);
     graph.addAll(readers.get(earlier) ?? [], [to], RW);
@@ -78,20 +79,22 @@ function assumedPairs(
   const add = (earlier: number, later: number): void => {
     if (earlier !== later) pairs.push([earlier, later]);
   };
-  const isAsked =
+  const hasAssumption =
     [writesFollowReads, sequentialKeys, linearizableKeys].includes(true) || transactionOrder !== undefined;
-  if (!isAsked) return pairs;
+  if (!hasAssumption) return pairs;
   const ranks = new Map(transactionOrder?.map((number, rank) => [number - 1, rank]));
   for (const touches of touchesOf(transactions, footprints)) {
     if (writesFollowReads === true) for (const { first, last } of touches) add(first, last);
     if (sequentialKeys === true) addSessions(transactions, touches, add);
     if (linearizableKeys === true) addRealTime(transactions, touches, add);
+    // `transactionOrder` orders the versions that the listed transactions wrote.
     const ordered = touches
       .filter(
         ({ transaction, last }) => ranks.has(transaction) && footprints.versions.writer[last] === transaction,
       )
-      .sort((one, other) => (ranks.get(one.transaction) ?? 0) - (ranks.get(other.transaction) ?? 0));
+      .sort((a, b) => (ranks.get(a.transaction) ?? 0) - (ranks.get(b.transaction) ?? 0));
     for (const [at, { last }] of ordered.entries()) if (at > 0) add(ordered[at - 1].last, last);
+    // The initial version precedes all others.
     const [touch] = touches;
     const initial = footprints.versions.first[footprints.keyOf[touch.first]];
     for (const { first } of touches) add(initial, first);
@@ -104,20 +107,21 @@ function touchesOf(transactions: Transactions, footprints: Footprints): Iterable
   const byKey = new Map<number, Touch[]>();
   const { seen, readStep } = footprints.versions;
   for (let transaction = 0; transaction < transactions.length; transaction++) {
-    const own = new Map<number, Touch>();
+    const touchByKey = new Map<number, Touch>();
     const firstSteps = firstStepsOf(transactions, transaction);
     for (const read of footprints.readsOf(transaction)) {
       const version = seen[read];
       const key = footprints.keyOf[version];
       // A predicate read does not count as a step on the keys that it sees.
       const isExternal = readStep[read] <= (firstSteps.get(key) ?? Infinity);
-      if (isExternal && !own.has(key)) own.set(key, { transaction, first: version, last: version });
+      if (isExternal && !touchByKey.has(key))
+        touchByKey.set(key, { transaction, first: version, last: version });
     }
     for (const version of footprints.writesOf(transaction)) {
       const key = footprints.keyOf[version];
-      own.set(key, { transaction, first: own.get(key)?.first ?? version, last: version });
+      touchByKey.set(key, { transaction, first: touchByKey.get(key)?.first ?? version, last: version });
     }
-    for (const [key, touch] of own) {
+    for (const [key, touch] of touchByKey) {
       addTo(byKey, key, touch);
     }
   }
@@ -133,9 +137,9 @@ function firstStepsOf({ firstStep, endStep, steps }: Transactions, transaction: 
   return first;
 }
 
-type Add = (earlier: number, later: number) => void;
+type AddPair = (earlier: number, later: number) => void;
 
-function addSessions(transactions: Transactions, touches: readonly Touch[], add: Add): void {
+function addSessions(transactions: Transactions, touches: readonly Touch[], add: AddPair): void {
   const latest = new Map<number, number>();
   for (const { transaction, first, last } of touches) {
     const process = transactions.process.at(transaction);
@@ -149,20 +153,30 @@ function addSessions(transactions: Transactions, touches: readonly Touch[], add:
  * Orders versions by real time. Each transaction needs pairs only with the latest ones that had returned before it
  * began. The pairs with earlier transactions follow by transitivity.
  */
-function addRealTime(transactions: Transactions, touches: readonly Touch[], add: Add): void {
+function addRealTime(transactions: Transactions, touches: readonly Touch[], add: AddPair): void {
   const { process, returned } = transactions;
-  let latest: Touch[] = [];
+  let frontier: Touch[] = [];
   const open: Touch[] = [];
   for (const touch of touches) {
     const now = transactions.began(touch.transaction);
-    const done = open.filter(({ transaction }) => returned.at(transaction) < now);
-    for (const one of done) open.splice(open.indexOf(one), 1);
-    const lastInvoked = Math.max(...done.map(({ transaction }) => transactions.began(transaction)), -1);
-    latest = [...latest.filter(({ transaction }) => returned.at(transaction) >= lastInvoked), ...done];
-    for (const { last } of latest) add(last, touch.first);
+    const justReturned = open.filter(({ transaction }) => returned.at(transaction) < now);
+    for (const returnedTouch of justReturned) open.splice(open.indexOf(returnedTouch), 1);
+    const lastInvoked = Math.max(
+      ...justReturned.map(({ transaction }) => transactions.began(transaction)),
+      -1,
+    );
+    // A transaction that returned before one of these began precedes that one, so it needs no pairs of its own any
+    // more.
+    frontier = [
+      ...frontier.filter(({ transaction }) => returned.at(transaction) >= lastInvoked),
+      ...justReturned,
+    ];
+    for (const { last } of frontier) add(last, touch.first);
     // With a coarse clock, the process's previous transaction may still count as open.
-    const own = open.findLast(({ transaction }) => process.at(transaction) === process.at(touch.transaction));
-    if (own !== undefined) add(own.last, touch.first);
+    const sameProcess = open.findLast(
+      ({ transaction }) => process.at(transaction) === process.at(touch.transaction),
+    );
+    if (sameProcess !== undefined) add(sameProcess.last, touch.first);
     if (returned.at(touch.transaction) !== NEVER) open.push(touch);
   }
 }

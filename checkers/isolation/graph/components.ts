@@ -52,7 +52,7 @@ class ComponentSearch {
   /** The stack of places whose component is incomplete. `#path` leads to the current place. */
   readonly #open: Int32Array;
   readonly #path: Int32Array;
-  #opened = 0;
+  #openCount = 0;
   #depth = 0;
   #visits = 0;
 
@@ -95,7 +95,7 @@ class ComponentSearch {
     this.#visits += 1;
     this.#visited[place] = this.#low[place] = this.#visits;
     this.#next[place] = this.#graph.starts[nodeOf(place, this.#rules)];
-    this.#open[this.#opened++] = place;
+    this.#open[this.#openCount++] = place;
     this.#path[this.#depth++] = place;
   }
 
@@ -103,13 +103,14 @@ class ComponentSearch {
     this.#depth -= 1;
     const reached = this.#low[place];
     if (this.#depth > 0) {
-      const earlier = this.#path[this.#depth - 1];
-      if (reached < this.#low[earlier]) this.#low[earlier] = reached;
+      const parent = this.#path[this.#depth - 1];
+      if (reached < this.#low[parent]) this.#low[parent] = reached;
     }
     if (reached !== this.#visited[place]) return;
-    const end = this.#opened;
-    do this.#low[this.#open[--this.#opened]] = DONE;
-    while (this.#open[this.#opened] !== place);
-    if (end - this.#opened > 1) this.found.push(this.#open.slice(this.#opened, end));
+    // The place is the root of a component, which consists of all open places from it on.
+    const end = this.#openCount;
+    do this.#low[this.#open[--this.#openCount]] = DONE;
+    while (this.#open[this.#openCount] !== place);
+    if (end - this.#openCount > 1) this.found.push(this.#open.slice(this.#openCount, end));
   }
 }

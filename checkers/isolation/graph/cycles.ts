@@ -3,7 +3,7 @@
  * from the edges that define the kind of cycle, such as its only anti-dependency.
  */
 import { follow, nodeOf, type Rules } from './components.ts';
-import { counting, Ints } from '../columns.ts';
+import { sequence, Ints } from '../columns.ts';
 import { edgeOf, kindOf, ONWARD, targetOf, type Graph } from './graph.ts';
 
 /** An edge between two transactions, with the junctions between them left out. */
@@ -26,12 +26,10 @@ export interface CyclicPart extends Graph {
 
 const NONE = -1;
 
-/**
- * Cycles are searched for in rounds. Each round finds only cycles with fewer transactions and junctions than its limit.
- */
-const LIMITS = [3, 4, 6, 10, 20, Infinity];
+/** Cycles are searched for in rounds. Each round finds only cycles with fewer nodes than its limit. */
+const CYCLE_LENGTH_LIMITS = [3, 4, 6, 10, 20, Infinity];
 /** The most edges that one round may follow. The last round has no limit of its own. */
-const ROUND_MAX = 2e6;
+const ROUND_WORK_MAX = 2e6;
 
 /** Keeps the nodes of these components, and the edges within each. */
 export function cyclicPart(
@@ -48,17 +46,17 @@ export function cyclicPart(
     component.fill(number, node, node + members.length);
     node += members.length;
   }
-  for (let name = 0; name < original.length; name++) renamed[original[name]] = name;
+  for (let newNode = 0; newNode < original.length; newNode++) renamed[original[newNode]] = newNode;
   const starts = new Int32Array(original.length + 1);
   const edges = new Ints();
-  for (let name = 0; name < original.length; name++) {
-    const old = original[name];
-    for (let at = graph.starts[old]; at < graph.starts[old + 1]; at++) {
+  for (let newNode = 0; newNode < original.length; newNode++) {
+    const oldNode = original[newNode];
+    for (let at = graph.starts[oldNode]; at < graph.starts[oldNode + 1]; at++) {
       const to = renamed[targetOf(graph.edges[at])];
-      if (to === NONE || component[to] !== component[name]) continue;
+      if (to === NONE || component[to] !== component[newNode]) continue;
       edges.push(edgeOf(to, kindOf(graph.edges[at])));
     }
-    starts[name + 1] = edges.length;
+    starts[newNode + 1] = edges.length;
   }
   return {
     nodes: original.length,
@@ -72,21 +70,21 @@ export function cyclicPart(
 
 /** The whole graph, for histories in which a cycle may be hidden anywhere. */
 export function wholePart(graph: Graph, transactions: number): CyclicPart {
-  const original = counting(graph.nodes);
+  const original = sequence(graph.nodes);
   return { ...graph, original, component: new Int32Array(graph.nodes), transactions };
 }
 
 /** A reusable search for cycles, with one limit on the work of all its uses. */
 export class CycleSearch {
   readonly #part: CyclicPart;
-  /** For each place, the last search that reached it, and the edge that this search took. */
+  /** For each place, the last search that reached it, and the place and kind of edge that it came by. */
   readonly #reached: Int32Array;
   readonly #from: Int32Array;
-  readonly #by: Int32Array;
+  readonly #edgeKind: Int32Array;
   readonly #queue: Int32Array;
   #searches = 0;
   /** Number of edges that may still be followed. */
-  #left: number;
+  #workLeft: number;
 
   constructor(part: CyclicPart, work: number) {
     this.#part = part;
@@ -94,14 +92,14 @@ export class CycleSearch {
     const size = 2 * part.nodes;
     this.#reached = new Int32Array(size);
     this.#from = new Int32Array(size);
-    this.#by = new Int32Array(size);
+    this.#edgeKind = new Int32Array(size);
     this.#queue = new Int32Array(size);
-    this.#left = work;
+    this.#workLeft = work;
   }
 
   /** Whether the work reached its limit, so that a cycle may have been missed. */
   get isExhausted(): boolean {
-    return this.#left <= 0;
+    return this.#workLeft <= 0;
   }
 
   /**
@@ -110,21 +108,21 @@ export class CycleSearch {
    *
    * @param rest rules for the other edges
    */
-  in(component: Int32Array, rules: Rules, first: number, rest = rules): Cycle | undefined {
+  findIn(component: Int32Array, rules: Rules, first: number, rest = rules): Cycle | undefined {
     // Most components have a cycle of a few transactions. Looking for these everywhere first costs little.
-    for (const limit of LIMITS) {
-      const end = limit === Infinity ? 0 : this.#left - ROUND_MAX;
-      for (const { node, edge } of this.#edges(component, rules, first)) {
+    for (const limit of CYCLE_LENGTH_LIMITS) {
+      const roundEnd = limit === Infinity ? 0 : this.#workLeft - ROUND_WORK_MAX;
+      for (const { node, edge } of this.#edgesOfKind(component, rules, first)) {
         const cycle = this.through(node, edge, rest, limit);
         if (cycle !== undefined) return cycle;
-        if (this.#left <= end) break;
+        if (this.#workLeft <= roundEnd) break;
       }
     }
     return undefined;
   }
 
   /** The edges of this kind that the rules allow from the component's places. */
-  *#edges(
+  *#edgesOfKind(
     component: Int32Array,
     rules: Rules,
     kind: number,
@@ -149,52 +147,60 @@ export class CycleSearch {
     const kind = kindOf(edge);
     const search = ++this.#searches;
     let end = 0;
-    const enter = (place: number, from: number, by: number): void => {
+    const enter = (place: number, from: number, edgeKind: number): void => {
       if (this.#reached[place] === search) return;
       this.#reached[place] = search;
       this.#from[place] = from;
-      this.#by[place] = by;
+      this.#edgeKind[place] = edgeKind;
       this.#queue[end++] = place;
     };
     enter(targetOf(edge) * states + (states === 1 ? 0 : rules.after[kind]), NONE, kind);
-    let [depth, levelEnd] = [1, end];
-    for (let next = 0; next < end && this.#left > 0; next++) {
-      if (next === levelEnd) [depth, levelEnd] = [depth + 1, end];
+    let depth = 1;
+    let levelEnd = end;
+    for (let next = 0; next < end && this.#workLeft > 0; next++) {
+      if (next === levelEnd) {
+        depth++;
+        levelEnd = end;
+      }
       if (depth >= limit) return undefined;
       const place = this.#queue[next];
       const state = states === 1 ? 0 : place % states;
-      const at = states === 1 ? place : Math.floor(place / states);
-      if (at === node) {
-        if (states === 1 || (rules.allowed[state] >> kind) % 2 === 1) return this.#cycle(node, place, states);
+      const current = states === 1 ? place : Math.floor(place / states);
+      const allowed = rules.allowed[state];
+      if (current === node) {
+        // The path is back at its start. It is a cycle if the first edge may follow the last one.
+        const canClose = states === 1 || ((allowed >> kind) & 1) === 1;
+        if (canClose) return this.#traceCycle(node, place, states);
         continue;
       }
-      const allowed = rules.allowed[state];
-      this.#left -= starts[at + 1] - starts[at];
-      for (let one = starts[at]; one < starts[at + 1]; one++) {
-        const by = kindOf(edges[one]);
-        if (((allowed >> by) & 1) === 0) continue;
-        const after = states === 1 ? 0 : by === ONWARD ? state : rules.after[by];
-        enter(targetOf(edges[one]) * states + after, place, by);
+      this.#workLeft -= starts[current + 1] - starts[current];
+      for (let at = starts[current]; at < starts[current + 1]; at++) {
+        const edgeKind = kindOf(edges[at]);
+        if (((allowed >> edgeKind) & 1) === 0) continue;
+        const nextState = states === 1 || edgeKind === ONWARD ? state : rules.after[edgeKind];
+        enter(targetOf(edges[at]) * states + nextState, place, edgeKind);
       }
     }
     return undefined;
   }
 
   /** Follows the path back from where it closed, and leaves out the junctions. */
-  #cycle(node: number, last: number, states: number): Cycle {
+  #traceCycle(node: number, last: number, states: number): Cycle {
     const { original, transactions } = this.#part;
     const steps: { node: number; kind: number }[] = [];
     for (let place = last; place !== NONE; place = this.#from[place]) {
-      steps.push({ node: Math.floor(place / states), kind: this.#by[place] });
+      steps.push({ node: Math.floor(place / states), kind: this.#edgeKind[place] });
     }
     const cycle: Dependency[] = [];
     let from = original[node];
-    let through = ONWARD;
+    // A path through junctions has the kind of its first edge.
+    let dependencyKind = ONWARD;
     for (const { node: next, kind } of steps.reverse()) {
-      if (through === ONWARD) through = kind;
+      if (dependencyKind === ONWARD) dependencyKind = kind;
       if (original[next] >= transactions) continue;
-      cycle.push({ from, to: original[next], kind: through });
-      [from, through] = [original[next], ONWARD];
+      cycle.push({ from, to: original[next], kind: dependencyKind });
+      from = original[next];
+      dependencyKind = ONWARD;
     }
     return cycle;
   }

@@ -34,16 +34,16 @@ export class SearchedPart {
   /** A cycle of the component. Undefined if the search reached its limit. */
   anyCycleIn(component: Int32Array, rules: Rules): Cycle | undefined {
     for (const first of [CONCLUDED, RW, WR, WW, WW_UNSURE]) {
-      const cycle = this.search.in(component, rules, first);
+      const cycle = this.search.findIn(component, rules, first);
       if (cycle !== undefined) return cycle;
     }
     return undefined;
   }
 
   /** A cycle with exactly one anti-dependency. `unknown` if the search reached its limit. */
-  singleMiss(order: KnownOrder): Cycle | 'unknown' | undefined {
+  findSingleAntiDependencyCycle(order: KnownOrder): Cycle | 'unknown' | undefined {
     for (const component of this.componentsOf('separate-rw', order)) {
-      const cycle = this.search.in(component, rulesOf('separate-rw', order), RW, rulesOf('no-rw', order));
+      const cycle = this.search.findIn(component, rulesOf('separate-rw', order), RW, rulesOf('no-rw', order));
       if (cycle !== undefined) return cycle;
     }
     return this.search.isExhausted ? 'unknown' : undefined;

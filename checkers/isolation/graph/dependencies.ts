@@ -46,22 +46,24 @@ export function readsFrom(transactions: Transactions, { reads }: Footprints, isT
 
 function addVersions(graph: GraphBuilder, transactions: Transactions, versions: Versions): void {
   const { keys, first, ordered, writer } = versions;
-  /** For each version, the writer of the latest version up to it. `next` has the first writer after it. */
-  const latest = new Int32Array(writer.length).fill(NO_WRITER);
-  const next = new Int32Array(writer.length).fill(NO_WRITER);
+  /** For each ordered version, the writer of the latest version up to it, and the first writer after it. */
+  const latestWriter = new Int32Array(writer.length).fill(NO_WRITER);
+  const nextWriter = new Int32Array(writer.length).fill(NO_WRITER);
   for (let key = 0; key < keys; key++) {
     const order = new WriteOrder(graph, transactions);
     for (let version = first[key]; version < ordered[key]; version++) {
       if (writer[version] !== NO_WRITER) order.add([writer[version]]);
-      latest[version] = order.latest;
+      latestWriter[version] = order.latest;
     }
     for (let version = ordered[key] - 2; version >= first[key]; version--) {
-      next[version] = writer[version + 1] === NO_WRITER ? next[version + 1] : writer[version + 1];
+      nextWriter[version] = writer[version + 1] === NO_WRITER ? nextWriter[version + 1] : writer[version + 1];
     }
     /** The writers of versions whose order is unknown. */
-    const unordered = [...writer.subarray(ordered[key], first[key + 1])].filter((one) => one !== NO_WRITER);
+    const unordered = [...writer.subarray(ordered[key], first[key + 1])].filter(
+      (transaction) => transaction !== NO_WRITER,
+    );
     if (unordered.length > 0) order.add(unordered);
-    addReads(graph, versions, key, { latest, next, unordered });
+    addReads(graph, versions, key, { latestWriter, nextWriter, unordered });
   }
 }
 
@@ -81,6 +83,7 @@ class WriteOrder {
   /** Adds the next writer, or all later writers if their order is unknown. */
   add(writers: readonly number[]): void {
     const { returned } = this.#transactions;
+    // A crashed writer may have aborted, so its edge is unsure, and the last committed writer needs an edge too.
     const isSure = this.latest === this.#committed;
     if (this.latest !== NO_WRITER) this.#graph.addAll([this.latest], writers, isSure ? WW : WW_UNSURE);
     if (!isSure && this.#committed !== NO_WRITER) this.#graph.addAll([this.#committed], writers, WW);
@@ -90,8 +93,8 @@ class WriteOrder {
 }
 
 interface Neighbours {
-  readonly latest: Int32Array;
-  readonly next: Int32Array;
+  readonly latestWriter: Int32Array;
+  readonly nextWriter: Int32Array;
   readonly unordered: readonly number[];
 }
 
@@ -99,24 +102,26 @@ function addReads(
   graph: GraphBuilder,
   { ordered, writer, firstRead, reader, seen }: Versions,
   key: number,
-  { latest, next, unordered }: Neighbours,
+  { latestWriter, nextWriter, unordered }: Neighbours,
 ): void {
-  const hasReadLast: number[] = [];
+  // Readers of the last ordered version precede all unordered writers. The readers of unordered versions are collected.
+  const lastOrderedReaders: number[] = [];
   const readers = new Map<number, number[]>();
   for (let read = firstRead[key]; read < firstRead[key + 1]; read++) {
-    const [transaction, version] = [reader[read], seen[read]];
+    const transaction = reader[read];
+    const version = seen[read];
     const isOrdered = version < ordered[key];
-    const source = isOrdered ? latest[version] : writer[version];
+    const source = isOrdered ? latestWriter[version] : writer[version];
     if (source !== NO_WRITER) graph.add(source, transaction, WR);
-    if (isOrdered && next[version] !== NO_WRITER) graph.add(transaction, next[version], RW);
+    if (isOrdered && nextWriter[version] !== NO_WRITER) graph.add(transaction, nextWriter[version], RW);
     else if (unordered.length > 0) {
-      const others = isOrdered ? hasReadLast : (readers.get(version) ?? []);
+      const others = isOrdered ? lastOrderedReaders : (readers.get(version) ?? []);
       if (!isOrdered) readers.set(version, others);
       // A transaction may read a version several times, one after another.
       if (others.at(-1) !== transaction) others.push(transaction);
     }
   }
-  graph.addAll(hasReadLast, unordered, RW);
+  graph.addAll(lastOrderedReaders, unordered, RW);
   if (readers.size > 0) addReplacements(graph, new Set(unordered), readers);
 }
 
@@ -158,10 +163,13 @@ function addRealTime(graph: GraphBuilder, transactions: Transactions): void {
       returned.push(-event - 1);
       continue;
     }
-    if (returned.length > 0 && transactions.returned.at(returned[0]) < transactions.began(event - 1)) {
+    const invoked = event - 1;
+    // With a coarse clock, a return can come first in the history without being earlier in time. It then waits for the
+    // next junction.
+    if (returned.length > 0 && transactions.returned.at(returned[0]) < transactions.began(invoked)) {
       const next = graph.addJunction();
       if (junction !== NONE) graph.add(junction, next, ONWARD);
-      const began = transactions.began(event - 1);
+      const began = transactions.began(invoked);
       const tied: number[] = [];
       for (const transaction of returned) {
         if (transactions.returned.at(transaction) < began) graph.add(transaction, next, REAL_TIME);
@@ -170,7 +178,7 @@ function addRealTime(graph: GraphBuilder, transactions: Transactions): void {
       junction = next;
       returned = tied;
     }
-    if (junction !== NONE) graph.add(junction, event - 1, ONWARD);
+    if (junction !== NONE) graph.add(junction, invoked, ONWARD);
   }
 }
 

@@ -52,6 +52,7 @@ export interface Graph {
 export function withEdges(graph: Graph, from: Int32Array, to: Int32Array, kind: number): Graph {
   const { nodes } = graph;
   const starts = startsOf(from, nodes);
+  // `starts` first counts only the new edges. The loop adds the old counts, one node ahead of the copying.
   const edges = new Int32Array(graph.edges.length + from.length);
   const next = new Int32Array(nodes);
   for (let node = 0; node < nodes; node++) {
@@ -89,9 +90,10 @@ export class GraphBuilder {
 
   /** Adds an edge from each of `from` to each of `to`, but none from a transaction to itself. */
   addAll(from: readonly number[], to: readonly number[], kind: number): void {
+    // Junctions pay only if direct edges would be many more.
     if (from.length * to.length <= 2 * (from.length + to.length)) {
-      for (const one of from) for (const other of to) this.add(one, other, kind);
-    } else this.#join(from, to, kind);
+      for (const source of from) for (const target of to) this.add(source, target, kind);
+    } else this.#addThroughJunctions(from, to, kind);
   }
 
   /** The builder cannot be used afterwards. */
@@ -109,7 +111,7 @@ export class GraphBuilder {
    * targets up to it, the other to the targets from it on. A node that is itself a target uses the junctions of its two
    * neighbours, so it gets no path to itself.
    */
-  #join(from: readonly number[], to: readonly number[], kind: number): void {
+  #addThroughJunctions(from: readonly number[], to: readonly number[], kind: number): void {
     const upTo = to.map(() => this.addJunction());
     const fromThere = to.map(() => this.addJunction());
     for (const [place, node] of to.entries()) {
@@ -122,9 +124,12 @@ export class GraphBuilder {
     const places = new Map(to.map((node, place) => [node, place]));
     for (const node of from) {
       const place = places.get(node);
-      if (place === undefined) this.add(node, upTo[to.length - 1], kind);
-      if (place !== undefined && place > 0) this.add(node, upTo[place - 1], kind);
-      if (place !== undefined && place < to.length - 1) this.add(node, fromThere[place + 1], kind);
+      if (place === undefined) {
+        this.add(node, upTo[to.length - 1], kind);
+        continue;
+      }
+      if (place > 0) this.add(node, upTo[place - 1], kind);
+      if (place < to.length - 1) this.add(node, fromThere[place + 1], kind);
     }
   }
 }

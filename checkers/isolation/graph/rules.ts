@@ -3,7 +3,7 @@ import type { Rules } from './components.ts';
 import { CONCLUDED, ONWARD, REAL_TIME, RW, SESSION, WR, WW, WW_UNSURE } from './graph.ts';
 import type { KnownOrder, Pattern } from '../levels.ts';
 
-const bits = (...kinds: readonly number[]): number => kinds.reduce((all, kind) => all | (1 << kind), 0);
+const bits = (...kinds: readonly number[]): number => kinds.reduce((mask, kind) => mask | (1 << kind), 0);
 
 const ORDER: Readonly<Record<KnownOrder, number>> = {
   none: bits(ONWARD),
@@ -11,24 +11,24 @@ const ORDER: Readonly<Record<KnownOrder, number>> = {
   'real-time': bits(ONWARD, SESSION, REAL_TIME),
 };
 
-/** The two states of a path. The next edge may be an anti-dependency only in the state OPEN. */
-const CLOSED = 0;
-const OPEN = 1;
+/** The two states of a path: whether its next edge may be an anti-dependency. */
+const RW_FORBIDDEN = 0;
+const RW_ALLOWED = 1;
 
 /** The state after each kind of edge. */
-const afterEdges = (wwLeaves: number): readonly number[] => {
+const statesAfter = (afterWrite: number): readonly number[] => {
   const after: number[] = [];
-  after[WW] = wwLeaves;
-  after[WW_UNSURE] = wwLeaves;
-  after[WR] = OPEN;
-  after[RW] = CLOSED;
-  after[SESSION] = OPEN;
-  after[REAL_TIME] = OPEN;
-  after[CONCLUDED] = wwLeaves;
+  after[WW] = afterWrite;
+  after[WW_UNSURE] = afterWrite;
+  after[WR] = RW_ALLOWED;
+  after[RW] = RW_FORBIDDEN;
+  after[SESSION] = RW_ALLOWED;
+  after[REAL_TIME] = RW_ALLOWED;
+  after[CONCLUDED] = afterWrite;
   return after;
 };
 
-const ANY = [0, 0, 0, 0, 0, 0, 0, 0];
+const SINGLE_STATE = [0, 0, 0, 0, 0, 0, 0, 0];
 
 /** Patterns that only restrict which edges may follow each other. The others need more checks (decide.ts). */
 export type PathPattern = Extract<Pattern, 'writes' | 'no-rw' | 'prefix' | 'separate-rw' | 'all'>;
@@ -39,16 +39,16 @@ export function rulesOf(pattern: PathPattern | 'visibility', order: KnownOrder):
   const dependencies = known | bits(WW, WW_UNSURE, WR, CONCLUDED);
   switch (pattern) {
     case 'writes':
-      return { allowed: [known | bits(WW)], after: ANY };
+      return { allowed: [known | bits(WW)], after: SINGLE_STATE };
     case 'visibility':
-      return { allowed: [known | bits(WR)], after: ANY };
+      return { allowed: [known | bits(WR)], after: SINGLE_STATE };
     case 'no-rw':
-      return { allowed: [dependencies], after: ANY };
+      return { allowed: [dependencies], after: SINGLE_STATE };
     case 'all':
-      return { allowed: [dependencies | bits(RW)], after: ANY };
+      return { allowed: [dependencies | bits(RW)], after: SINGLE_STATE };
     case 'separate-rw':
-      return { allowed: [dependencies, dependencies | bits(RW)], after: afterEdges(OPEN) };
+      return { allowed: [dependencies, dependencies | bits(RW)], after: statesAfter(RW_ALLOWED) };
     case 'prefix':
-      return { allowed: [dependencies, dependencies | bits(RW)], after: afterEdges(CLOSED) };
+      return { allowed: [dependencies, dependencies | bits(RW)], after: statesAfter(RW_FORBIDDEN) };
   }
 }

@@ -1,5 +1,5 @@
 /** Sorts the nodes of a graph topologically, in linear time and close to an order that the caller prefers. */
-import { counting, release } from '../columns.ts';
+import { sequence, release } from '../columns.ts';
 import type { Rules } from './components.ts';
 import { kindOf, targetOf, type Graph } from './graph.ts';
 
@@ -10,10 +10,10 @@ import { kindOf, targetOf, type Graph } from './graph.ts';
 export function sortNodes(
   { nodes, starts, edges }: Graph,
   rules: Rules,
-  preferred = counting(nodes),
+  preferred = sequence(nodes),
 ): Int32Array {
   const [allowed] = rules.allowed;
-  /** For each node, its open edges, and one more until its turn has come. */
+  /** For each node, the number of its unsorted predecessors, plus one until its turn in `preferred` has come. */
   const waiting = new Int32Array(nodes).fill(1);
   for (let at = edges.length - 1; at >= 0; at--)
     waiting[targetOf(edges[at])] += (allowed >> kindOf(edges[at])) & 1;

@@ -20,7 +20,7 @@ import { AMBIGUOUS_MAX } from '../versions/predicate-reads.ts';
 import { Predicates } from '../versions/predicates.ts';
 import { nameOfKey } from '../versions/read-findings.ts';
 import { PredicateSources } from './predicate-sources.ts';
-import { findObstacle } from './serial-order.ts';
+import { findSerialObstacle } from './serial-order.ts';
 import { Sources, type Choices, type Sighting } from './sources.ts';
 
 /** The steps that all checks may have together: for each requested level, and for all other levels. */
@@ -28,38 +28,39 @@ const WORK = { asked: 4_000_000, others: 400_000 };
 /** The fixed cost of a check, and that of listing a source, in steps. */
 const CHECK_COST = 200;
 const CANDIDATE_COST = 0.05;
-const STEPS_MAX = 50_000;
+const HISTORY_STEPS_MAX = 50_000;
 const READS_SHOWN = 4;
 
 /**
- * The verdicts that hold in spite of ambiguous reads. `lenient` has those of the history without these reads, of which
- * only the violations count. Further violations are added to the findings.
+ * The verdicts that hold in spite of ambiguous reads. `withoutAmbiguousReads` has those of the history without these
+ * reads, of which only the violations count. Further violations are added to the findings.
  */
 export function decideRepeated(
   recorded: Recorded,
   inquiry: Inquiry,
   init: Json,
-  lenient: ReadonlyMap<Level, Validity>,
+  withoutAmbiguousReads: ReadonlyMap<Level, Validity>,
 ): ReadonlyMap<Level, Validity> {
   const { transactions, contents } = recorded;
   const { assume, question, othersMs, remainingMs } = inquiry;
-  const verdicts = new Map([...lenient].filter(([, valid]) => valid === false));
-  const obstacle = findObstacle(recorded, init, remainingMs);
-  if (obstacle === undefined && verdicts.size === 0 && assume.transactionOrder === undefined)
+  const verdicts = new Map([...withoutAmbiguousReads].filter(([, valid]) => valid === false));
+  const stuckAt = findSerialObstacle(recorded, init, remainingMs);
+  if (stuckAt === undefined && verdicts.size === 0 && assume.transactionOrder === undefined)
     return new Map(levels.map((level) => [level, true]));
   // Lists whose reads disagree have no places that all reads share.
   const isForked = transactions.findings.kinds.some(({ name }) => name === 'incompatible-order');
-  if (isForked || transactions.steps.key.length > STEPS_MAX) return verdicts;
-  const isSearched = contents instanceof Predicates;
-  if (isSearched && contents.reads.ambiguous.length === AMBIGUOUS_MAX) return verdicts;
-  const sources = isSearched ? new PredicateSources(recorded, contents) : new Sources(recorded, init);
-  const search = new SourceSearch(sources, inquiry, obstacle);
+  if (isForked || transactions.steps.key.length > HISTORY_STEPS_MAX) return verdicts;
+  const hasPredicates = contents instanceof Predicates;
+  if (hasPredicates && contents.reads.ambiguous.length === AMBIGUOUS_MAX) return verdicts;
+  const sources = hasPredicates ? new PredicateSources(recorded, contents) : new Sources(recorded, init);
+  const search = new SourceSearch(sources, inquiry, stuckAt);
   const culprits = new Map<Level, readonly Sighting[]>();
   const decide = (level: Level, budget: Budget): void => {
-    const valid = verdicts.has(level) ? 'unknown' : search.decide(level, budget);
+    if (verdicts.has(level)) return;
+    const valid = search.decide(level, budget);
     if (valid === 'unknown') return;
-    for (const one of valid ? weakerThan(level) : strongerThan(level))
-      if (!verdicts.has(one)) verdicts.set(one, valid);
+    for (const settled of valid ? weakerThan(level) : strongerThan(level))
+      if (!verdicts.has(settled)) verdicts.set(settled, valid);
     if (!valid) culprits.set(level, search.culprits);
   };
   for (const level of question.asked) decide(level, { work: WORK.asked, remainingMs });
@@ -73,8 +74,10 @@ function addFinding({ transactions }: Recorded, level: Level, culprits: readonly
   const { steps, keys, findings } = transactions;
   const shown = culprits.slice(0, READS_SHOWN);
   const readers = shown.map(({ step }) => steps.transaction.at(step));
-  const writes = shown.flatMap(({ step, writes: all }) => {
-    const nearest = all.filter((write) => write >= 0).sort((a, b) => Math.abs(a - step) - Math.abs(b - step));
+  const writes = shown.flatMap(({ step, writes: candidates }) => {
+    const nearest = candidates
+      .filter((write) => write >= 0)
+      .sort((a, b) => Math.abs(a - step) - Math.abs(b - step));
     return nearest.slice(0, READS_SHOWN);
   });
   const named = [...new Set([...readers, ...writes.map((write) => steps.transaction.at(write))])];
@@ -105,7 +108,7 @@ class SourceSearch {
       Number(inquiry.transactions.steps.transaction.at(step) === suspect);
     this.#sources = sources;
     this.#inquiry = inquiry;
-    this.#agenda = sources.ambiguous.toSorted((one, other) => isSuspect(other) - isSuspect(one));
+    this.#agenda = sources.ambiguous.toSorted((a, b) => isSuspect(b) - isSuspect(a));
   }
 
   /** The reads for which no source fitted in the latest search. */
@@ -126,26 +129,26 @@ class SourceSearch {
     const isGuessed =
       ambiguous.every(({ source }) => source !== undefined) && this.#check(level, budget) === true;
     for (const sighting of ambiguous) sighting.source = undefined;
-    return isGuessed || this.#complete(level, budget, this.#check(level, budget));
+    return isGuessed || this.#chooseRemaining(level, budget, this.#check(level, budget));
   }
 
   /** Chooses the remaining sources. `soFar` is the verdict on those that are chosen. */
-  #complete(level: Level, budget: Budget, soFar: Validity): Validity {
+  #chooseRemaining(level: Level, budget: Budget, soFar: Validity): Validity {
     const next = this.#agenda.find(({ source }) => source === undefined);
     if (soFar === false || next === undefined) return soFar;
     let valid: Validity = false;
-    let hasFitted = false;
+    let someSourceFits = false;
     for (const source of this.#sources.listCandidates(next)) {
       if (isSpent(budget)) return 'unknown';
       next.source = source;
       const fits = this.#check(level, budget);
-      const found = this.#complete(level, budget, fits);
+      const found = this.#chooseRemaining(level, budget, fits);
       next.source = undefined;
       if (found === true) return true;
       if (found === 'unknown') valid = found;
-      hasFitted ||= fits !== false;
+      someSourceFits ||= fits !== false;
     }
-    if (hasFitted) return valid;
+    if (someSourceFits) return valid;
     this.#agenda = [next, ...this.#agenda.filter((other) => other !== next)];
     this.#failed.add(next);
     return false;

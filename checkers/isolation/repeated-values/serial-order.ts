@@ -7,24 +7,27 @@ import { equal, type Json } from '../../../harness/base/json.ts';
 import { addTo } from '../../../harness/base/collections.ts';
 import type { Recorded } from '../recorder.ts';
 import { Lists } from '../versions/lists.ts';
-import type { Search } from '../versions/predicate-reads.ts';
+import type { PredicateRead } from '../versions/predicate-reads.ts';
 import { Predicates } from '../versions/predicates.ts';
-import { ABORTED, ASKED, NEVER, READ, WRITE } from '../versions/transactions.ts';
+import { ABORTED, UNANSWERED_READ, NEVER, READ, WRITE } from '../versions/transactions.ts';
 
 const TRIES = { base: 500_000, perTransaction: 200 };
 const REMEMBERED_MAX = 1 << 22;
-const TRIES_BETWEEN_LOOKS = 1024;
+const TRIES_PER_CLOCK_CHECK = 1024;
 
-function mix(one: number, other: number): number {
-  const mixed = Math.imul(Math.imul(one + 1, 0x9e3779b1) ^ other, 0x85ebca6b);
+function mix(first: number, second: number): number {
+  const mixed = Math.imul(Math.imul(first + 1, 0x9e3779b1) ^ second, 0x85ebca6b);
   return Math.imul(mixed ^ (mixed >>> 15), 0xc2b2ae35) ^ (mixed >>> 13);
 }
 
-const searchAt = ({ contents }: Recorded, step: number): Search | undefined =>
+/** The factor makes the sum of all hashes wider than 32 bits, so that fewer configurations collide. */
+const hashTransaction = (transaction: number): number => mix(transaction, -1) * 2 ** 8;
+
+const predicateReadAt = ({ contents }: Recorded, step: number): PredicateRead | undefined =>
   contents instanceof Predicates ? contents.searches.get(step) : undefined;
 
 /** Whether the result of a predicate read allows that the key had this value. */
-function agrees({ predicate, found }: Search, key: number, value: Json): boolean {
+function agrees({ predicate, found }: PredicateRead, key: number, value: Json): boolean {
   const returned = found.get(key);
   return returned === undefined ? !predicate.matches(value) : equal(returned, value);
 }
@@ -51,9 +54,9 @@ class Store {
   run(transaction: number): boolean {
     const { transactions, contents, kind } = this.#recorded;
     const { steps, firstStep, endStep } = transactions;
-    this.hash += mix(transaction, -1) * 2 ** 8;
+    this.hash += hashTransaction(transaction);
     for (let step = firstStep.at(transaction); step < endStep.at(transaction); step++) {
-      if (steps.f.at(step) === ASKED) continue;
+      if (steps.f.at(step) === UNANSWERED_READ) continue;
       const { values, hashes } = this.#keys[steps.key.at(step)];
       const value = contents.valueOf(step);
       if (!this.#allows(step, value, values)) {
@@ -61,6 +64,7 @@ class Store {
         return false;
       }
       if (steps.f.at(step) === WRITE) {
+        // A list's hash depends on its earlier elements, and a register's only on its key and value.
         const hash = mix(hashes[kind === 'list-append' ? values.length : 0], steps.argument.at(step));
         this.hash += hash - hashes[values.length];
         values.push(value);
@@ -74,20 +78,20 @@ class Store {
     const { transactions, contents } = this.#recorded;
     const { steps } = transactions;
     const isWrite = steps.f.at(step) === WRITE;
-    const search = searchAt(this.#recorded, step);
+    const search = predicateReadAt(this.#recorded, step);
     if (search !== undefined)
       return this.#keys.every(({ values }, key) => agrees(search, key, values.at(-1) ?? null));
     if (!(contents instanceof Lists))
       return isWrite || equal(value, written.length === 0 ? this.#init : written[written.length - 1]);
     if (!isWrite) return equal(value, written);
-    // The longest read rules out a wrong order of appends long before its own turn.
+    // Comparing with the longest read rules out a wrong order of appends long before that read runs.
     const { longest } = contents.states[steps.key.at(step)];
     return written.length >= longest.length || equal(value, longest[written.length]);
   }
 
   undo(transaction: number, end = this.#recorded.transactions.endStep.at(transaction)): void {
     const { steps, firstStep } = this.#recorded.transactions;
-    this.hash -= mix(transaction, -1) * 2 ** 8;
+    this.hash -= hashTransaction(transaction);
     for (let step = firstStep.at(transaction); step < end; step++) {
       if (steps.f.at(step) !== WRITE) continue;
       const { values, hashes } = this.#keys[steps.key.at(step)];
@@ -139,12 +143,13 @@ class SerialSearch {
     const order: number[] = [];
     const frames = [this.#makeFrame([], 0)];
     let [obstacle] = frames[0].open;
-    for (let round = 1; this.#triesLeft-- > 0 && seen.size < REMEMBERED_MAX; round++) {
+    for (let round = 1; this.#triesLeft > 0 && seen.size < REMEMBERED_MAX; round++) {
+      this.#triesLeft--;
       const { open, next, candidates } = frames[order.length];
       // The crashed transactions that are left had no effect.
       if (open.length === 0) return undefined;
       if (returned.at(open[0]) > returned.at(obstacle)) [obstacle] = open;
-      if (round % TRIES_BETWEEN_LOOKS === 0 && remainingMs() <= 0) break;
+      if (round % TRIES_PER_CLOCK_CHECK === 0 && remainingMs() <= 0) break;
       const candidate = candidates.next().value;
       if (candidate === undefined) {
         const last = order.pop();
@@ -180,7 +185,7 @@ class SerialSearch {
       if (end !== ABORTED && end !== NEVER)
         open.splice(open.findLastIndex((other) => returned.at(other) < end) + 1, 0, next);
     }
-    // The copies of `open` must not fill the memory.
+    // Charging for each copy of `open` bounds the memory too.
     this.#triesLeft -= open.length;
     return { open, next, candidates: this.#listCandidates(open, next) };
   }
@@ -202,7 +207,7 @@ class SerialSearch {
   #listCrashedWrites(step: number): readonly number[] {
     const { transactions, contents, kind } = this.#recorded;
     const { steps } = transactions;
-    const search = searchAt(this.#recorded, step);
+    const search = predicateReadAt(this.#recorded, step);
     if (search !== undefined) {
       return [...this.#crashedWrites].flatMap(([key, writes]) =>
         writes.filter((write) => agrees(search, key, contents.valueOf(write))),
@@ -217,6 +222,10 @@ class SerialSearch {
 }
 
 /** Returns undefined if there is a serial order. Otherwise, the transaction that the search did not get past. */
-export function findObstacle(recorded: Recorded, init: Json, remainingMs: () => number): number | undefined {
+export function findSerialObstacle(
+  recorded: Recorded,
+  init: Json,
+  remainingMs: () => number,
+): number | undefined {
   return new SerialSearch(recorded, init).run(remainingMs);
 }

@@ -8,7 +8,7 @@ import type { Recorded } from '../recorder.ts';
 import { Lists } from '../versions/lists.ts';
 import { countSetups } from '../versions/register-versions.ts';
 import { Registers } from '../versions/registers.ts';
-import { ASKED, READ, READ_OWN, WRITE, type Transactions } from '../versions/transactions.ts';
+import { UNANSWERED_READ, READ, READ_OWN, WRITE, type Transactions } from '../versions/transactions.ts';
 import type { Versions } from '../versions/versions.ts';
 
 /** The source of a register's initial value. */
@@ -58,7 +58,7 @@ export class Sources implements Choices {
   readonly #sightings = new Map<number, readonly Sighting[]>();
   readonly #setups: number;
   /** The ambiguous sightings of each value. */
-  readonly #alike: ReadonlyMap<Sighting['writes'], readonly Sighting[]>;
+  readonly #sightingsByWrites: ReadonlyMap<Sighting['writes'], readonly Sighting[]>;
 
   constructor(recorded: Recorded, init: Json) {
     const { transactions, contents, kind } = recorded;
@@ -72,6 +72,7 @@ export class Sources implements Choices {
       if (steps.f.at(step) === WRITE && steps.transaction.at(step) >= this.#setups)
         addTo(writes, canonical([key, contents.valueOf(step)]), step);
     }
+    // All reads of a list share one sighting for each position. Each read of a register has its own.
     const shared = new Map<string, Sighting>();
     for (const [step, key] of steps.key.values.entries()) {
       if (steps.f.at(step) !== READ) continue;
@@ -79,20 +80,20 @@ export class Sources implements Choices {
       const sightings = (areLists ? (read as readonly Json[]) : [read]).map((value, place) => {
         const id = `${key} ${areLists ? place : step}`;
         const sighting =
-          shared.get(id) ?? this.#sight(step, value, writes.get(canonical([key, value])) ?? []);
+          shared.get(id) ?? this.#addSighting(step, value, writes.get(canonical([key, value])) ?? []);
         shared.set(id, sighting);
         return sighting;
       });
       this.#sightings.set(step, sightings);
     }
-    this.#alike = Map.groupBy(this.ambiguous, (sighting) => sighting.writes);
+    this.#sightingsByWrites = Map.groupBy(this.ambiguous, (sighting) => sighting.writes);
     this.size = [...this.#sightings.values()].reduce(
       (sum, { length }) => sum + Math.max(0, length - 1),
       steps.key.length,
     );
   }
 
-  #sight(step: number, value: Json, writes: readonly number[]): Sighting {
+  #addSighting(step: number, value: Json, writes: readonly number[]): Sighting {
     const key = this.#recorded.transactions.steps.key.at(step);
     const sighting = { step, key, value, writes, source: writes.length === 1 ? writes[0] : undefined };
     if (sighting.source === undefined) this.ambiguous.push(sighting);
@@ -102,12 +103,14 @@ export class Sources implements Choices {
   listCandidates({ step, writes }: Sighting): readonly number[] {
     const { transactions, kind } = this.#recorded;
     // An append fills only one place.
-    const taken = new Set(kind === 'list-append' ? this.#alike.get(writes)?.map(({ source }) => source) : []);
+    const taken = new Set(
+      kind === 'list-append' ? this.#sightingsByWrites.get(writes)?.map(({ source }) => source) : [],
+    );
     const ordered =
       kind === 'list-append' ? writes.filter((write) => !taken.has(write)) : sortByLikelihood(writes, step);
     const hasAborted = (write: number): number =>
       Number(write !== INITIAL && transactions.hasAborted(transactions.steps.transaction.at(write)));
-    return ordered.sort((one, other) => hasAborted(one) - hasAborted(other));
+    return ordered.sort((a, b) => hasAborted(a) - hasAborted(b));
   }
 
   resolve(): Resolved {
@@ -117,15 +120,19 @@ export class Sources implements Choices {
     const contents = areLists ? new Lists(transactions) : new Registers(transactions, { init: INITIAL });
     const lastWrites = new Int32Array(transactions.keys.size);
     for (let step = 0; step < steps.key.length; step++) {
-      const by = steps.transaction.at(step);
+      const transaction = steps.transaction.at(step);
       const key = steps.key.at(step);
       const sources = this.#sightings.get(step)?.map(({ source }) => source);
-      if (steps.f.at(step) === WRITE)
-        contents.write(by, key, (lastWrites[key] = by < this.#setups ? INITIAL : step));
-      else if (steps.f.at(step) === READ_OWN) contents.read(by, key, lastWrites[key]);
-      else if (sources?.every((source) => source !== undefined) === true)
-        contents.read(by, key, areLists ? sources : sources[0]);
-      else transactions.addStep(by, key, ASKED, 0);
+      if (steps.f.at(step) === WRITE) {
+        lastWrites[key] = transaction < this.#setups ? INITIAL : step;
+        contents.write(transaction, key, lastWrites[key]);
+      } else if (steps.f.at(step) === READ_OWN) {
+        contents.read(transaction, key, lastWrites[key]);
+      } else if (sources?.every((source) => source !== undefined) === true) {
+        contents.read(transaction, key, areLists ? sources : sources[0]);
+      } else {
+        transactions.addStep(transaction, key, UNANSWERED_READ, 0);
+      }
     }
     return { transactions, versions: contents.versions() };
   }

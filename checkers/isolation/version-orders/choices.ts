@@ -36,18 +36,18 @@ export class Choices {
   readonly #made = new Ints();
   readonly #edges = new Ints();
   /** The positions of the free choices in `#made`. The other choices follow from the free ones. */
-  readonly #free: number[] = [];
+  readonly #decisions: number[] = [];
   /**
    * For each choice that was made, its decision level: the latest free choice that it depends on, counted from 1.
    * Otherwise NONE.
    */
-  readonly #depth = new Ints();
+  readonly #level = new Ints();
   readonly #reason: (Clause | undefined)[] = [];
   readonly #watching: Clause[][] = [];
   /** For each choice, the learned unit clause that forces it, if there is one. */
-  readonly #certain: (Clause | undefined)[] = [];
+  readonly #unitClause: (Clause | undefined)[] = [];
   /** How many of the choices made have been propagated. */
-  #settled = 0;
+  #propagated = 0;
   #learned = 0;
 
   constructor(polygraph: Polygraph) {
@@ -61,7 +61,8 @@ export class Choices {
 
   /** The choice that puts `run` before `later`. */
   of(run: number, later: number): number {
-    const [low, high] = run < later ? [run, later] : [later, run];
+    const low = Math.min(run, later);
+    const high = Math.max(run, later);
     const pair = low * this.#polygraph.runs.key.length + high;
     let number = this.#numbers.get(pair);
     if (number === undefined) {
@@ -69,7 +70,7 @@ export class Choices {
       this.#earlier.push(high);
       this.#numbers.set(pair, number);
       for (const choice of [number, number + 1]) {
-        this.#depth.push(NONE);
+        this.#level.push(NONE);
         this.#watching[choice] = [];
       }
     }
@@ -82,8 +83,8 @@ export class Choices {
 
   /** Makes a free choice. Returns the conflicting clause, if there is one. */
   choose(choice: number): Clause | undefined {
-    this.#free.push(this.#made.length);
-    return this.#make(choice, undefined) ?? this.#settle();
+    this.#decisions.push(this.#made.length);
+    return this.#make(choice, undefined) ?? this.#propagate();
   }
 
   /**
@@ -94,59 +95,64 @@ export class Choices {
     const clause = this.#analyse(contradiction);
     if (clause.choices.length === 0) return clause;
     if (clause !== contradiction) this.#keep(clause);
+    // All choices of the clause are false. After the undo, the one with the highest level is open again, so the clause
+    // forces it.
     const conclusion = clause.choices.reduce((latest, choice) => {
-      return this.#depth.at(choice ^ 1) > this.#depth.at(latest ^ 1) ? choice : latest;
+      return this.#level.at(choice ^ 1) > this.#level.at(latest ^ 1) ? choice : latest;
     });
-    for (const choice of this.#undo(this.#depth.at(conclusion ^ 1))) {
+    for (const choice of this.#undo(this.#level.at(conclusion ^ 1))) {
       const next = this.#make(choice, this.#reason[choice]);
       if (next !== undefined) return next;
     }
-    return this.#make(conclusion, clause) ?? this.#settle();
+    return this.#make(conclusion, clause) ?? this.#propagate();
   }
 
   #make(choice: number, reason: Clause | undefined): Clause | undefined {
     const { graph } = this.#polygraph;
-    let depth = reason === undefined ? this.#free.length : 0;
+    // A forced choice has the highest level among the choices that force it.
+    let level = reason === undefined ? this.#decisions.length : 0;
     for (const other of reason?.choices ?? []) {
-      if (other !== choice) depth = Math.max(depth, this.#depth.at(other ^ 1));
+      if (other !== choice) level = Math.max(level, this.#level.at(other ^ 1));
     }
     this.#made.push(choice);
     this.#edges.push(graph.edges);
-    this.#depth.set(choice, depth);
-    this.#reason[choice] = depth === 0 && reason !== undefined ? this.#alone(choice, reason) : reason;
-    const opposite = this.#certain[choice ^ 1];
+    this.#level.set(choice, level);
+    this.#reason[choice] = level === 0 && reason !== undefined ? this.#toUnitClause(choice, reason) : reason;
+    const opposite = this.#unitClause[choice ^ 1];
     if (opposite !== undefined) return opposite;
-    const [run, later] = [this.earlier(choice), this.earlier(choice ^ 1)];
-    return this.#polygraph.order(run, later, choice) ? undefined : this.#cycle(choice, run, later);
+    const run = this.earlier(choice);
+    const later = this.earlier(choice ^ 1);
+    return this.#polygraph.order(run, later, choice) ? undefined : this.#conflictClause(choice, run, later);
   }
 
   /** The clause that explains why this choice is impossible together with the others. */
-  #cycle(choice: number, run: number, later: number): Clause {
+  #conflictClause(choice: number, run: number, later: number): Clause {
     const { graph } = this.#polygraph;
+    // Edges that always hold cost nothing, so the shortest cycle gives the shortest clause.
     const isFree = (edge: number): boolean => {
       const label = graph.label(edge);
-      return label < 0 ? label !== ASSUMED : this.#depth.at(label) === 0;
+      return label < 0 ? label !== ASSUMED : this.#level.at(label) === 0;
     };
     const cycle = this.#polygraph.cycle(run, later, choice, isFree);
     if (cycle === undefined) throw new Error('a rejected write order must create a dependency cycle');
     const chosen = new Set(cycle.map(({ label }) => label).filter((label) => label >= 0));
-    const choices = [...chosen].map((wrong) => wrong ^ 1);
+    const choices = [...chosen].map((made) => made ^ 1);
     const clause = { choices, sources: [], assumed: this.#polygraph.assumedIn(cycle) };
-    if (choices.length === 1) this.#certain[choices[0]] = clause;
+    if (choices.length === 1) this.#unitClause[choices[0]] = clause;
     return clause;
   }
 
   /** A unit clause for a choice that depends on no free choice. */
-  #alone(choice: number, reason: Clause): Clause {
+  #toUnitClause(choice: number, reason: Clause): Clause {
     if (reason.choices.length === 1) return reason;
-    return { choices: [choice], sources: [reason, ...this.#reasons(reason, choice)] };
+    return { choices: [choice], sources: [reason, ...this.#levelZeroReasons(reason, choice)] };
   }
 
   /** The reasons for the clause's other choices that are false regardless of all free choices. */
-  #reasons({ choices }: Clause, except = NONE): Clause[] {
+  #levelZeroReasons({ choices }: Clause, except = NONE): Clause[] {
     return choices.flatMap((choice) => {
       const reason =
-        choice !== except && this.#depth.at(choice ^ 1) === 0 ? this.#reason[choice ^ 1] : undefined;
+        choice !== except && this.#level.at(choice ^ 1) === 0 ? this.#reason[choice ^ 1] : undefined;
       return reason ?? [];
     });
   }
@@ -156,59 +162,62 @@ export class Choices {
    * level. That choice comes first in the learned clause.
    */
   #analyse(contradiction: Clause): Clause {
-    const depth = contradiction.choices.reduce(
-      (most, choice) => Math.max(most, this.#depth.at(choice ^ 1)),
+    const conflictLevel = contradiction.choices.reduce(
+      (most, choice) => Math.max(most, this.#level.at(choice ^ 1)),
       0,
     );
     const sources: Clause[] = [];
-    const latest = new Set<number>();
-    const others = new Set<number>();
+    const atConflictLevel = new Set<number>();
+    const atLowerLevels = new Set<number>();
     const include = (clause: Clause, except = NONE): void => {
-      sources.push(clause, ...this.#reasons(clause, except));
+      sources.push(clause, ...this.#levelZeroReasons(clause, except));
       for (const choice of clause.choices) {
-        const at = choice === except ? 0 : this.#depth.at(choice ^ 1);
-        if (at > 0) (at === depth ? latest : others).add(choice);
+        const level = choice === except ? 0 : this.#level.at(choice ^ 1);
+        if (level === 0) continue;
+        if (level === conflictLevel) atConflictLevel.add(choice);
+        else atLowerLevels.add(choice);
       }
     };
     include(contradiction);
-    for (let place = this.#made.length - 1; latest.size > 1; place--) {
+    for (let place = this.#made.length - 1; atConflictLevel.size > 1; place--) {
       const choice = this.#made.at(place);
       const reason = this.#reason[choice];
-      if (latest.delete(choice ^ 1) && reason !== undefined) include(reason, choice);
+      const isInClause = atConflictLevel.delete(choice ^ 1);
+      if (isInClause && reason !== undefined) include(reason, choice);
     }
     if (sources.length === 1) return contradiction;
-    return { choices: [...latest, ...others], sources };
+    return { choices: [...atConflictLevel, ...atLowerLevels], sources };
   }
 
   #keep(clause: Clause): void {
     const { choices, sources } = clause;
     this.#learned += choices.length + sources.length;
-    if (choices.length === 1) this.#certain[choices[0]] = clause;
+    if (choices.length === 1) this.#unitClause[choices[0]] = clause;
     else for (const choice of choices.slice(0, 2)) this.#watching[choice].push(clause);
   }
 
   /** Undoes the free choice at this decision level, and all later choices. Returns undone choices of lower levels. */
-  #undo(depth: number): readonly number[] {
-    const first = this.#free[depth - 1] ?? 0;
+  #undo(level: number): readonly number[] {
+    const first = this.#decisions[level - 1] ?? 0;
     const undone = [...this.#made.values.subarray(first)];
-    const independent = undone.filter((choice) => this.#depth.at(choice) < depth);
-    for (const choice of undone) this.#depth.set(choice, NONE);
+    const independent = undone.filter((choice) => this.#level.at(choice) < level);
+    for (const choice of undone) this.#level.set(choice, NONE);
     this.#polygraph.graph.truncate(this.#edges.at(first));
     this.#made.length = first;
     this.#edges.length = first;
-    this.#free.length = depth - 1;
-    this.#settled = first;
+    this.#decisions.length = level - 1;
+    this.#propagated = first;
     return independent;
   }
 
   /** Unit propagation: makes the choices that the learned clauses force. */
-  #settle(): Clause | undefined {
-    while (this.#settled < this.#made.length) {
-      const wrong = this.#made.at(this.#settled++) ^ 1;
-      const watching = this.#watching[wrong];
+  #propagate(): Clause | undefined {
+    while (this.#propagated < this.#made.length) {
+      const falsified = this.#made.at(this.#propagated++) ^ 1;
+      const watching = this.#watching[falsified];
       const clauses = watching.splice(0);
       for (const [index, clause] of clauses.entries()) {
-        const contradiction = this.#look(clause, wrong);
+        const contradiction = this.#updateWatch(clause, falsified);
         if (contradiction === undefined) continue;
         watching.push(...clauses.slice(index + 1));
         return contradiction;
@@ -221,15 +230,20 @@ export class Choices {
    * Watches another choice of the clause instead of the false one. If there is none, the clause is a unit or a
    * conflict.
    */
-  #look(clause: Clause, wrong: number): Clause | undefined {
+  #updateWatch(clause: Clause, falsified: number): Clause | undefined {
     const { choices } = clause;
-    if (choices[0] === wrong) [choices[0], choices[1]] = [choices[1], wrong];
-    const [left] = choices;
-    const isRight = this.#depth.at(left) !== NONE;
-    const other = choices.findIndex((choice, index) => index > 1 && this.#depth.at(choice ^ 1) === NONE);
-    if (!isRight && other !== -1) [choices[1], choices[other]] = [choices[other], wrong];
+    // The falsified choice goes to index 1.
+    if (choices[0] === falsified) [choices[0], choices[1]] = [choices[1], falsified];
+    const [otherWatched] = choices;
+    const isSatisfied = this.#level.at(otherWatched) !== NONE;
+    const replacement = choices.findIndex(
+      (choice, index) => index > 1 && this.#level.at(choice ^ 1) === NONE,
+    );
+    if (!isSatisfied && replacement !== -1)
+      [choices[1], choices[replacement]] = [choices[replacement], falsified];
     this.#watching[choices[1]].push(clause);
-    if (isRight || other !== -1) return undefined;
-    return this.#depth.at(left ^ 1) === NONE ? this.#make(left, clause) : clause;
+    if (isSatisfied || replacement !== -1) return undefined;
+    const isUnit = this.#level.at(otherWatched ^ 1) === NONE;
+    return isUnit ? this.#make(otherWatched, clause) : clause;
   }
 }

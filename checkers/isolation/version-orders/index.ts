@@ -5,14 +5,10 @@
  * 2019).
  *
  * Real histories are easier. The caller guesses an order of the transactions, the likely order. In a valid history,
- * that guess is nearly correct, and its mistakes can be mended one by one. In an invalid history, a few transactions
+ * that guess is nearly correct, and its mistakes can be fixed one by one. In an invalid history, a few transactions
  * contradict each other. So the search begins with the likely order, and looks only at versions that do not fit. At
  * first it also assumes that transactions far apart in the likely order keep that order, so each mistake stays local.
  * If that leads to a contradiction, or takes long, searches with weaker assumptions and with none take turns with it.
- *
- * The steps: join versions that must follow one another (`runs.ts`), order the starts and ends of all transactions
- * (`polygraph.ts`, `ordered-graph.ts`), choose which version came first where this is open (`search.ts`, `choices.ts`),
- * and explain a contradiction (`refutation.ts`).
  */
 import { firstSliceMs, Turns, type Method } from '../../common/turns.ts';
 import { Polygraph } from './polygraph.ts';
@@ -30,7 +26,7 @@ export const SIZE_MAX = 2 ** 24;
 /** For each attempt, how far apart two transactions may be in the likely order and still be swapped. */
 const SLACKS = [128, 1024, 8192];
 /** The most retries for each slack. A retry exempts the transactions that contradicted the assumed order. */
-const EXEMPTIONS = 8;
+const RETRIES_MAX = 8;
 
 /**
  * Prepares a search for version orders. Each call of the result continues it, and returns `unknown` once its slice has
@@ -49,17 +45,18 @@ export function startOrderSearch(
   if (sorted < polygraph.graph.nodes)
     return () => ({ valid: false, refutation: knownCycle(polygraph, sorted) });
   let found: VersionOrders | undefined;
-  const settle: Settle = (search, outcome) => {
+  const recordOutcome: RecordOutcome = (search, outcome) => {
     found = outcome.valid
       ? { valid: true, orders: ordersOf(problem, runs, search) }
       : { valid: false, refutation: explain(polygraph, outcome.pairs, remainingMs) };
   };
   const exempt = new Set<number>();
   const turns = new Turns();
+  // One attempt for each slack, and a last one that assumes nothing.
   for (const assumed of [...SLACKS.map((slack) => ({ slack, exempt })), undefined])
     turns.add(
       firstSliceMs(sizeOf(problem)),
-      attempt(() => new Polygraph(problem, runs, assumed), exempt, settle),
+      createAttempt(() => new Polygraph(problem, runs, assumed), exempt, recordOutcome),
     );
   return (sliceMs) => {
     turns.run(sliceMs, () => found !== undefined);
@@ -72,12 +69,15 @@ export function startOrderSearch(
   };
 }
 
-type Settle = (search: Search, outcome: Exclude<Outcome, { readonly valid: 'unknown' }>) => void;
+type RecordOutcome = (search: Search, outcome: Exclude<Outcome, { readonly valid: 'unknown' }>) => void;
 
-/** Searches under one assumption, with ever more exemptions, until the outcome does not depend on it. */
-function attempt(build: () => Polygraph, exempt: Set<number>, settle: Settle): Method {
+/**
+ * Searches under one assumed order. After a contradiction that depends on it, the search starts again with those
+ * transactions exempt. The result returns true once this attempt is over, with or without an outcome.
+ */
+function createAttempt(build: () => Polygraph, exempt: Set<number>, recordOutcome: RecordOutcome): Method {
   let search: Search | undefined;
-  let exemptions = 0;
+  let retries = 0;
   return (remainingMs) => {
     while (remainingMs() > 0) {
       if (search === undefined) {
@@ -86,14 +86,16 @@ function attempt(build: () => Polygraph, exempt: Set<number>, settle: Settle): M
         search = new Search(polygraph);
       }
       const outcome = search.run(remainingMs);
+      // `unknown` with time left means that the search has run out of memory.
       if (outcome.valid === 'unknown') return remainingMs() > 0;
       if (outcome.valid || outcome.assumed.size === 0) {
-        settle(search, outcome);
+        recordOutcome(search, outcome);
         return true;
       }
       for (const txn of outcome.assumed) exempt.add(txn);
       search = undefined;
-      if (++exemptions > EXEMPTIONS) return true;
+      retries++;
+      if (retries > RETRIES_MAX) return true;
     }
     return false;
   };

@@ -87,28 +87,29 @@ export class OrderedGraph {
    * nodes are on cycles or reachable from them, and come last.
    */
   sort(rank: Int32Array): number {
-    const awaited = new Int32Array(this.nodes);
-    for (let edge = 0; edge < this.edges; edge++) awaited[this.to(edge)]++;
+    const inDegree = new Int32Array(this.nodes);
+    for (let edge = 0; edge < this.edges; edge++) inDegree[this.to(edge)]++;
     const ready = new DeadlineHeap(rank);
-    for (let node = 0; node < this.nodes; node++) if (awaited[node] === 0) ready.push(node);
+    for (let node = 0; node < this.nodes; node++) if (inDegree[node] === 0) ready.push(node);
     let sorted = 0;
     for (let node = ready.pop(); node !== undefined; node = ready.pop()) {
       this.#put(node, sorted++);
       for (let edge = this.#lastOut[node]; edge !== NONE; edge = this.#earlierOut.at(edge)) {
-        if (--awaited[this.to(edge)] === 0) ready.push(this.to(edge));
+        if (--inDegree[this.to(edge)] === 0) ready.push(this.to(edge));
       }
     }
     let place = sorted;
-    for (let node = 0; node < this.nodes; node++) if (awaited[node] > 0) this.#put(node, place++);
+    for (let node = 0; node < this.nodes; node++) if (inDegree[node] > 0) this.#put(node, place++);
     return sorted;
   }
 
   /** Adds an edge and repairs the order. Returns false, and adds nothing, if the edge would close a cycle. */
   insert(from: number, to: number, label: number): boolean {
     if (this.place[from] >= this.place[to]) {
-      const later = this.#after(to, from);
+      // The edge leads backwards. Between its ends, the nodes that lead to `from` move before those that `to` leads to.
+      const later = this.#reachableFrom(to, from);
       if (later === undefined) return false;
-      this.#rearrange(this.#before(from, to), later);
+      this.#rearrange(this.#leadingTo(from, to), later);
     }
     this.add(from, to, label);
     return true;
@@ -123,11 +124,12 @@ export class OrderedGraph {
     const last = this.place[to];
     this.#reached[from] = search;
     this.#distance[from] = 0;
+    // A 0-1 breadth-first search: a free edge adds its target to the level that is being visited.
     let level = [from];
     for (let length = 0; level.length > 0; length++) {
       const next: number[] = [];
       for (const node of level) {
-        if (node === to) return this.#wayBack(from, to);
+        if (node === to) return this.#tracePath(from, to);
         if (this.#distance[node] < length) continue;
         for (let edge = this.#lastOut[node]; edge !== NONE; edge = this.#earlierOut.at(edge)) {
           const after = this.to(edge);
@@ -146,7 +148,7 @@ export class OrderedGraph {
     return undefined;
   }
 
-  #wayBack(from: number, to: number): readonly number[] {
+  #tracePath(from: number, to: number): readonly number[] {
     const path: number[] = [];
     for (let node = to; node !== from; node = this.from(this.#reachedBy[node]))
       path.push(this.#reachedBy[node]);
@@ -159,7 +161,7 @@ export class OrderedGraph {
   }
 
   /** The places of the nodes that `start` leads to, as far as the place of `end`. Undefined if `end` is one of them. */
-  #after(start: number, end: number): Int32Array | undefined {
+  #reachableFrom(start: number, end: number): Int32Array | undefined {
     const search = ++this.#searches;
     const last = this.place[end];
     if (start === end) return undefined;
@@ -178,7 +180,7 @@ export class OrderedGraph {
   }
 
   /** The places of the nodes that lead to `end`, as far back as the place of `start`. */
-  #before(end: number, start: number): Int32Array {
+  #leadingTo(end: number, start: number): Int32Array {
     const search = ++this.#searches;
     const first = this.place[start];
     this.#reached[end] = search;

@@ -16,19 +16,22 @@ import { OrderedGraph } from './ordered-graph.ts';
 import { INITIAL, type Runs } from './runs.ts';
 
 /**
- * Labels of edges. An edge that depends on a choice has the choice's number, from 0 on. OWN marks an edge between the
- * moments of one transaction, or to a node that stands for readers; it has no meaning of its own. ASSUMED marks an edge
- * that is only assumed. All other edges hold in any case. Their labels encode the kind, and the key if they follow from
- * an order of versions.
+ * An edge's label is one integer:
+ *
+ * 0 and above      the number of the choice that added the edge
+ * INTERNAL         an edge between the moments of one transaction, or to an auxiliary node
+ * ASSUMED          an edge that only the assumed order requires
+ * KNOWN - kind     a certain edge of the problem, of the kind WW, WR, RW or ORDER
+ * KEYED and below  a certain edge that follows from the versions of a key (`labelOf`)
  */
-const OWN = -1;
+const INTERNAL = -1;
 export const ASSUMED = -2;
-const KINDS = -3;
-const KEYS = KINDS - 4;
+const KNOWN = -3;
+const KEYED = KNOWN - 4;
 
 const NONE = -1;
 
-export interface Step {
+export interface LabelledEdge {
   readonly from: number;
   readonly to: number;
   readonly label: number;
@@ -44,11 +47,15 @@ export interface Assumption {
 
 const NO_ASSUMPTION: Assumption = { slack: Infinity, exempt: new Set() };
 
+/**
+ * The nodes are, in this order: the problem's nodes, where a transaction's node is its end; the start of each
+ * transaction, unless start and end are the same; one node for the readers of each run; and one for each period.
+ */
 export class Polygraph {
   readonly graph: OrderedGraph;
   readonly runs: Runs;
   /** For each run, the node that must precede the next run's first write: its last version's readers, or its writer. */
-  readonly #leave: Int32Array;
+  readonly #exit: Int32Array;
   /** The transactions that wrote the first and the last version of each run. */
   readonly #firstWriter: Int32Array;
   readonly #lastWriter: Int32Array;
@@ -64,13 +71,14 @@ export class Polygraph {
     this.#moments = forbids === 'all' ? nodes : nodes + transactions;
     const periods = assumption.slack === Infinity ? 0 : Math.ceil(transactions / assumption.slack) + 2;
     this.graph = new OrderedGraph(this.#moments + count + periods);
-    this.#leave = new Int32Array(count);
+    this.#exit = new Int32Array(count);
     this.#firstWriter = new Int32Array(count);
     this.#lastWriter = new Int32Array(count);
-    if (forbids !== 'all') for (let txn = 0; txn < transactions; txn++) this.graph.add(nodes + txn, txn, OWN);
+    if (forbids !== 'all')
+      for (let txn = 0; txn < transactions; txn++) this.graph.add(nodes + txn, txn, INTERNAL);
     this.#addKnown();
     if (periods > 0) this.#addPeriods(assumption);
-    for (let run = 0; run < count; run++) this.#enter(run);
+    for (let run = 0; run < count; run++) this.#addRun(run);
     for (const first of runs.first.subarray(0, -1)) this.#addInitial(first);
   }
 
@@ -92,27 +100,33 @@ export class Polygraph {
 
   /** By how many places `run` ends after `later` begins. */
   overlap(run: number, later: number, place: Int32Array): number {
-    return place[this.#leave[run]] - place[this.#firstWriter[later]];
+    return place[this.#exit[run]] - place[this.#firstWriter[later]];
   }
 
   /** The nodes whose places decide whether the run overlaps with another one. Empty if it has the initial version. */
   boundsOf(run: number): readonly number[] {
-    const [first, last, leave] = [this.#firstWriter[run], this.#lastWriter[run], this.#leave[run]];
+    const first = this.#firstWriter[run];
     if (first === NONE) return [];
-    return this.#apart ? [first, this.#start(first), last, leave] : [first, leave];
+    const exit = this.#exit[run];
+    return this.#writersMayNotOverlap
+      ? [first, this.#start(first), this.#lastWriter[run], exit]
+      : [first, exit];
   }
 
   /** Whether `run` lies entirely before `later` in the current order of moments. */
   isBefore(run: number, later: number): boolean {
     const { place } = this.graph;
-    if (place[this.#leave[run]] > place[this.#firstWriter[later]]) return false;
-    return !this.#apart || place[this.#lastWriter[run]] < place[this.#start(this.#firstWriter[later])];
+    if (place[this.#exit[run]] > place[this.#firstWriter[later]]) return false;
+    return (
+      !this.#writersMayNotOverlap ||
+      place[this.#lastWriter[run]] < place[this.#start(this.#firstWriter[later])]
+    );
   }
 
   /** Requires one run to come before another. Returns false, and changes nothing, if this is impossible. */
   order(run: number, later: number, choice: number): boolean {
     const { edges } = this.graph;
-    for (const [from, to] of this.#between(run, later)) {
+    for (const [from, to] of this.#edgesBetween(run, later)) {
       if (this.graph.insert(from, to, choice)) continue;
       this.graph.truncate(edges);
       return false;
@@ -126,10 +140,10 @@ export class Polygraph {
     later: number,
     choice: number,
     isFree: (edge: number) => boolean,
-  ): readonly Step[] | undefined {
-    let shortest: readonly Step[] | undefined;
+  ): readonly LabelledEdge[] | undefined {
+    let shortest: readonly LabelledEdge[] | undefined;
     let least = Infinity;
-    for (const [from, to] of this.#between(run, later)) {
+    for (const [from, to] of this.#edgesBetween(run, later)) {
       const path = this.graph.path(to, from, isFree);
       const length = path?.filter((edge) => !isFree(edge)).length ?? Infinity;
       if (path === undefined || length >= least) continue;
@@ -139,25 +153,25 @@ export class Polygraph {
     return shortest;
   }
 
-  stepOf(edge: number): Step {
+  stepOf(edge: number): LabelledEdge {
     const { graph } = this;
     return { from: graph.from(edge), to: graph.to(edge), label: graph.label(edge) };
   }
 
   /** Whether the step reaches no other transaction: it stays in one, or leads to a junction or a group of readers. */
-  isPartial({ to, label }: Step): boolean {
-    return label === OWN || this.#transactionAt(to) === NONE;
+  isPartial({ to, label }: LabelledEdge): boolean {
+    return label === INTERNAL || this.#transactionAt(to) === NONE;
   }
 
   /** The transactions whose places in a cycle are only assumed. */
-  assumedIn(cycle: readonly Step[]): readonly number[] {
+  assumedIn(cycle: readonly LabelledEdge[]): readonly number[] {
     const assumed = cycle.filter(({ label }) => label === ASSUMED);
     return assumed.map(({ from, to }) => Math.max(this.#transactionAt(from), this.#transactionAt(to)));
   }
 
   /** The cycle of transactions that a cycle of moments stands for. `runOf` gives the earlier run of a choice. */
   dependencies(
-    cycle: readonly Step[],
+    cycle: readonly LabelledEdge[],
     runOf: (choice: number) => number = () => NONE,
   ): readonly Dependency[] {
     const start = cycle.findIndex(({ from }) => this.#transactionAt(from) !== NONE);
@@ -167,7 +181,7 @@ export class Polygraph {
     for (const step of steps) {
       if (this.isPartial(step)) continue;
       const to = this.#transactionAt(step.to);
-      dependencies.push({ from, to, ...this.#meaning(step, runOf) });
+      dependencies.push({ from, to, ...this.#decodeLabel(step, runOf) });
       from = to;
     }
     return dependencies;
@@ -196,13 +210,16 @@ export class Polygraph {
     });
   }
 
-  #meaning({ from, label }: Step, runOf: (choice: number) => number): Pick<Dependency, 'kind' | 'key'> {
+  #decodeLabel(
+    { from, label }: LabelledEdge,
+    runOf: (choice: number) => number,
+  ): Pick<Dependency, 'kind' | 'key'> {
     if (label >= 0) {
       const run = runOf(label);
       return { kind: from === this.#lastWriter[run] ? WW : RW, key: this.runs.key[run] };
     }
-    if (label > KEYS) return { kind: KINDS - label };
-    const code = KEYS - label;
+    if (label > KEYED) return { kind: KNOWN - label };
+    const code = KEYED - label;
     return { kind: code % 2 === 0 ? WW : RW, key: code >> 1 };
   }
 
@@ -212,8 +229,7 @@ export class Polygraph {
     return node >= nodes && node < this.#moments ? node - nodes : NONE;
   }
 
-  /** Whether writers of one key may not overlap. */
-  get #apart(): boolean {
+  get #writersMayNotOverlap(): boolean {
     return this.#problem.forbids === 'separate-rw';
   }
 
@@ -222,15 +238,16 @@ export class Polygraph {
     return forbids === 'all' || txn >= transactions ? txn : nodes + txn;
   }
 
-  #between(run: number, later: number): readonly (readonly [from: number, to: number])[] {
-    const [last, next, leave] = [this.#lastWriter[run], this.#firstWriter[later], this.#leave[run]];
-    if (!this.#apart || last === NONE) return leave === NONE ? [] : [[leave, next]];
-    return leave === last
-      ? [[last, this.#start(next)]]
-      : [
-          [last, this.#start(next)],
-          [leave, next],
-        ];
+  /**
+   * The edges that put `run` before `later`: from its readers (rw), and from its last writer (ww) if that needs one.
+   */
+  #edgesBetween(run: number, later: number): readonly (readonly [from: number, to: number])[] {
+    const last = this.#lastWriter[run];
+    const next = this.#firstWriter[later];
+    const exit = this.#exit[run];
+    if (!this.#writersMayNotOverlap || last === NONE) return exit === NONE ? [] : [[exit, next]];
+    const writeEdge = [last, this.#start(next)] as const;
+    return exit === last ? [writeEdge] : [writeEdge, [exit, next]];
   }
 
   #addKnown(): void {
@@ -238,7 +255,7 @@ export class Polygraph {
     for (let edge = 0; edge < from.length; edge++) {
       const source = kind[edge] === RW ? this.#start(from[edge]) : from[edge];
       const toEnd = kind[edge] === RW || (kind[edge] === WW && forbids === 'prefix');
-      this.graph.add(source, toEnd ? to[edge] : this.#start(to[edge]), KINDS - kind[edge]);
+      this.graph.add(source, toEnd ? to[edge] : this.#start(to[edge]), KNOWN - kind[edge]);
     }
   }
 
@@ -246,7 +263,7 @@ export class Polygraph {
   #addPeriods({ slack, exempt }: Assumption): void {
     const { transactions, likely, earliest = likely } = this.#problem;
     const first = this.#moments + this.runs.key.length;
-    for (let node = first + 1; node < this.graph.nodes; node++) this.graph.add(node - 1, node, OWN);
+    for (let node = first + 1; node < this.graph.nodes; node++) this.graph.add(node - 1, node, INTERNAL);
     for (let txn = 0; txn < transactions; txn++) {
       if (exempt.has(txn)) continue;
       this.graph.add(first + Math.floor(earliest[txn] / slack), this.#start(txn), ASSUMED);
@@ -255,7 +272,7 @@ export class Polygraph {
   }
 
   /** Adds the edges within a run: all readers of a version come before the next version. */
-  #enter(run: number): void {
+  #addRun(run: number): void {
     const { runs } = this;
     const key = runs.key[run];
     const { writers } = this.#problem.keys[key];
@@ -269,15 +286,15 @@ export class Polygraph {
     const last = versions[versions.length - 1];
     this.#firstWriter[run] = versions[0] === INITIAL ? NONE : writers[versions[0]];
     this.#lastWriter[run] = last === INITIAL ? NONE : writers[last];
-    this.#leave[run] = this.#gather(run, this.#readers(key, last), this.#lastWriter[run]);
+    this.#exit[run] = this.#joinReaders(run, this.#readers(key, last), this.#lastWriter[run]);
   }
 
   /** Returns a node that comes after all readers of a version. Adds such a node if there are several readers. */
-  #gather(run: number, readers: readonly number[], writer: number): number {
+  #joinReaders(run: number, readers: readonly number[], writer: number): number {
     if (readers.length === 0) return writer;
     if (readers.length === 1) return this.#start(readers[0]);
     const node = this.#moments + run;
-    for (const reader of readers) this.graph.add(this.#start(reader), node, OWN);
+    for (const reader of readers) this.graph.add(this.#start(reader), node, INTERNAL);
     return node;
   }
 
@@ -290,7 +307,7 @@ export class Polygraph {
   #addInitial(first: number): void {
     const { key } = this.runs;
     for (let run = first + 1; run < key.length && key[run] === key[first]; run++) {
-      for (const [from, to] of this.#between(first, run)) {
+      for (const [from, to] of this.#edgesBetween(first, run)) {
         this.graph.add(from, to, labelOf(from === this.#lastWriter[first] ? WW : RW, key[first]));
       }
     }
@@ -298,5 +315,5 @@ export class Polygraph {
 }
 
 function labelOf(kind: typeof WW | typeof RW, key: number): number {
-  return KEYS - 2 * key - (kind === WW ? 0 : 1);
+  return KEYED - 2 * key - (kind === WW ? 0 : 1);
 }

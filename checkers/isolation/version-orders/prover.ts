@@ -28,10 +28,10 @@ interface Conclusion {
 /** Largest number of edges in a proof. A reader would not follow more. */
 const EDGES_MAX = 500;
 /** The most searches for a cycle that one proof may make. */
-const LOOKS_MAX = 20_000;
+const PAIR_CHECKS_MAX = 20_000;
 
-const shorter = (one: Proof | undefined, other: Proof): Proof =>
-  one !== undefined && one.edges <= other.edges ? one : other;
+const shorter = (best: Proof | undefined, candidate: Proof): Proof =>
+  best !== undefined && best.edges <= candidate.edges ? best : candidate;
 
 /**
  * Builds proofs from these pairs. The number of a choice is twice the index of its pair, plus one if the second run
@@ -41,7 +41,7 @@ export class Prover {
   readonly #polygraph: Polygraph;
   readonly #pairs: readonly Pair[];
   readonly #remainingMs: () => number;
-  #looks = 0;
+  #pairChecks = 0;
 
   constructor(polygraph: Polygraph, pairs: readonly Pair[], remainingMs: () => number) {
     this.#polygraph = polygraph;
@@ -62,21 +62,22 @@ export class Prover {
     let proof: Proof | undefined;
     let open = pairs;
     for (;;) {
-      const round = this.#lookAt(open);
+      const round = this.#checkPairs(open);
       if (round === undefined) break;
-      for (const found of round.proofs) proof = shorter(proof, this.#complete(found, known));
+      for (const found of round.proofs) proof = shorter(proof, this.#addNeededCases(found, known));
       if (proof !== undefined) break;
       if (round.conclusions.length === 0) {
         const found = this.#branch(round.open);
-        proof = found && this.#complete(found, known);
+        proof = found && this.#addNeededCases(found, known);
         break;
       }
       // Two conclusions of one round may contradict each other. The next round finds that.
-      const refused = round.conclusions.filter((conclusion) => {
-        if (!this.#order(conclusion.choice)) return true;
-        known.push(conclusion);
-        return false;
-      });
+      const refused: Conclusion[] = [];
+      for (const conclusion of round.conclusions) {
+        const isAdded = this.#order(conclusion.choice);
+        if (isAdded) known.push(conclusion);
+        else refused.push(conclusion);
+      }
       open = [...refused.map(({ choice }) => choice >> 1), ...round.open];
     }
     graph.truncate(edges);
@@ -84,24 +85,27 @@ export class Prover {
   }
 
   /** Tries both orders of each pair, to find forced orders and pairs without any. Undefined if that takes too long. */
-  #lookAt(
+  #checkPairs(
     pairs: readonly number[],
   ): { proofs: Proof[]; conclusions: Conclusion[]; open: number[] } | undefined {
     const round = { proofs: [] as Proof[], conclusions: [] as Conclusion[], open: [] as number[] };
     for (const pair of pairs) {
-      if (++this.#looks > LOOKS_MAX || this.#remainingMs() <= 0) return undefined;
+      this.#pairChecks++;
+      if (this.#pairChecks > PAIR_CHECKS_MAX || this.#remainingMs() <= 0) return undefined;
       const choice = 2 * pair;
-      const [one, other] = [this.#cycle(choice), this.#cycle(choice + 1)];
-      if (one !== undefined && other !== undefined) round.proofs.push(this.#split(choice, one, other));
-      else if (one !== undefined) round.conclusions.push({ choice: choice + 1, opposite: one });
-      else if (other !== undefined) round.conclusions.push({ choice, opposite: other });
+      const against = this.#cycle(choice);
+      const againstOpposite = this.#cycle(choice + 1);
+      if (against !== undefined && againstOpposite !== undefined)
+        round.proofs.push(this.#split(choice, against, againstOpposite));
+      else if (against !== undefined) round.conclusions.push({ choice: choice + 1, opposite: against });
+      else if (againstOpposite !== undefined) round.conclusions.push({ choice, opposite: againstOpposite });
       else round.open.push(pair);
     }
     return round;
   }
 
   /** Adds the cases for the conclusions that a proof needs. */
-  #complete(proof: Proof, known: readonly Conclusion[]): Proof {
+  #addNeededCases(proof: Proof, known: readonly Conclusion[]): Proof {
     return known.reduceRight((rest, { choice, opposite }) => {
       return rest.needs.has(choice) ? this.#split(choice, rest, opposite) : rest;
     }, proof);
@@ -112,11 +116,12 @@ export class Prover {
     if (open.length === 0) return undefined;
     const choice = 2 * open[0];
     const rest = open.slice(1);
-    const one = this.#assume(choice, rest);
-    if (one?.needs.has(choice) !== true) return one;
-    const other = this.#assume(choice + 1, rest);
-    if (other?.needs.has(choice + 1) !== true) return other;
-    return this.#split(choice, one, other);
+    // A proof that does not need the assumed order holds without a case split.
+    const against = this.#assume(choice, rest);
+    if (against?.needs.has(choice) !== true) return against;
+    const againstOpposite = this.#assume(choice + 1, rest);
+    if (againstOpposite?.needs.has(choice + 1) !== true) return againstOpposite;
+    return this.#split(choice, against, againstOpposite);
   }
 
   #assume(choice: number, open: readonly number[]): Proof | undefined {

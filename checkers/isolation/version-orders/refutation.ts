@@ -13,7 +13,7 @@ import {
   type Refutation,
   type VersionOrderProblem,
 } from './problem.ts';
-import type { Polygraph, Step } from './polygraph.ts';
+import type { Polygraph, LabelledEdge } from './polygraph.ts';
 import { Prover } from './prover.ts';
 import { INITIAL, type Fork } from './runs.ts';
 import type { Pair } from './search.ts';
@@ -24,7 +24,7 @@ const PAIRS_MAX = 1000;
 /** A short cycle of the known edges. `sorted` is the number of nodes that are certainly not on one. */
 export function knownCycle(polygraph: Polygraph, sorted: number): Refutation {
   const { graph } = polygraph;
-  const steps = new ConstraintGraph<Step>(graph.nodes);
+  const steps = new ConstraintGraph<LabelledEdge>(graph.nodes);
   for (let edge = 0; edge < graph.edges; edge++) {
     const step = polygraph.stepOf(edge);
     if (graph.place[step.from] >= sorted && graph.place[step.to] >= sorted)
@@ -89,5 +89,5 @@ export function explain(polygraph: Polygraph, pairs: readonly Pair[], remainingM
 function transactionsIn(refutation: Refutation): ReadonlySet<number> {
   if ('among' in refutation) return new Set(refutation.among);
   if ('cycle' in refutation) return new Set(refutation.cycle.map(({ from }) => from));
-  return new Set(refutation.cases.flatMap((one) => [...transactionsIn(one.refutation)]));
+  return new Set(refutation.cases.flatMap((branch) => [...transactionsIn(branch.refutation)]));
 }

@@ -34,7 +34,10 @@ export interface Fork {
 /** Finds the runs. At levels that allow lost updates, each version is a run. */
 export function findRuns(problem: VersionOrderProblem): Runs | Fork {
   const { keys, transactions, forbids } = problem;
-  const [first, key, starts, versions] = [new Ints(), new Ints(), new Ints(), new Ints()];
+  const first = new Ints();
+  const key = new Ints();
+  const starts = new Ints();
+  const versions = new Ints();
   const versionOf = new Int32Array(transactions).fill(NONE);
   for (const [number, { writers }] of keys.entries()) {
     for (const [version, writer] of writers.entries()) versionOf[writer] = version;
@@ -64,18 +67,20 @@ function unlinked(writers: number): Links {
   return { previous: new Int32Array(writers + 1).fill(NONE), next: new Int32Array(writers + 1).fill(NONE) };
 }
 
+/** Links each version to the one that its reader wrote. `versionOf` has the version of each transaction that wrote. */
 function link({ keys }: VersionOrderProblem, key: number, versionOf: Int32Array): Links | Fork {
   const { writers, readers, initial } = keys[key];
   const { previous, next } = unlinked(writers.length);
   for (let version = INITIAL; version < writers.length; version++) {
     for (const reader of version === INITIAL ? initial : readers[version]) {
-      const own = versionOf[reader];
-      if (own === NONE || own === version) continue;
-      const [before, after] = [previous[own + 1], next[version + 1]];
-      if (after !== NONE && after !== own) return { key, before: [version], after: [after, own] };
-      if (before !== NONE && before !== version) return { key, before: [before, version], after: [own] };
-      previous[own + 1] = version;
-      next[version + 1] = own;
+      const written = versionOf[reader];
+      if (written === NONE || written === version) continue;
+      const before = previous[written + 1];
+      const after = next[version + 1];
+      if (after !== NONE && after !== written) return { key, before: [version], after: [after, written] };
+      if (before !== NONE && before !== version) return { key, before: [before, version], after: [written] };
+      previous[written + 1] = version;
+      next[version + 1] = written;
     }
   }
   return { previous, next };

@@ -27,7 +27,7 @@ export type Outcome =
   | ({ readonly valid: false } & Causes)
   | { readonly valid: 'unknown' };
 
-const STEPS_BETWEEN_LOOKS = 32;
+const STEPS_PER_CLOCK_CHECK = 32;
 /** Largest number of choices and sources in the clauses that were learned. They take about half a gigabyte. */
 const LEARNED_MAX = 2 ** 25;
 
@@ -35,14 +35,14 @@ export class Search {
   readonly #polygraph: Polygraph;
   readonly #choices: Choices;
   /** The runs in their current order, key by key, and each run's index in this list. */
-  readonly #line: Int32Array;
-  readonly #slot: Int32Array;
+  readonly #runAt: Int32Array;
+  readonly #slotOf: Int32Array;
   /** A stack of the runs that may overlap with a neighbour. */
-  readonly #open: number[] = [];
-  readonly #isOpen: Uint8Array;
+  readonly #unchecked: number[] = [];
+  readonly #isUnchecked: Uint8Array;
   /** The initial place of each node. */
-  readonly #guess: Int32Array;
-  /** The runs that depend on the place of each node. */
+  readonly #initialPlace: Int32Array;
+  /** For each node, the runs whose overlap depends on its place: `#bounds` has indices into `#boundOf`. */
   readonly #bounds: Groups;
   readonly #boundOf: Int32Array;
   #contradiction: Clause | undefined;
@@ -52,11 +52,12 @@ export class Search {
     const count = runs.key.length;
     this.#polygraph = polygraph;
     this.#choices = new Choices(polygraph);
-    this.#guess = graph.place.slice();
-    this.#line = new Int32Array(count);
-    this.#slot = new Int32Array(count);
-    this.#isOpen = new Uint8Array(count);
-    const [nodes, boundOf] = [new Ints(), new Ints()];
+    this.#initialPlace = graph.place.slice();
+    this.#runAt = new Int32Array(count);
+    this.#slotOf = new Int32Array(count);
+    this.#isUnchecked = new Uint8Array(count);
+    const nodes = new Ints();
+    const boundOf = new Ints();
     for (let run = 0; run < count; run++) {
       for (const node of polygraph.boundsOf(run)) {
         nodes.push(node);
@@ -65,13 +66,13 @@ export class Search {
     }
     this.#bounds = groupBy(nodes.values, graph.nodes);
     this.#boundOf = boundOf.values;
-    this.#lineUp();
+    this.#sortRuns();
   }
 
   /** After the time was up, another call continues the search. */
   run(remainingMs: () => number): Outcome {
     for (let step = 1; ; step++) {
-      if (step % STEPS_BETWEEN_LOOKS === 0 && remainingMs() <= 0) return { valid: 'unknown' };
+      if (step % STEPS_PER_CLOCK_CHECK === 0 && remainingMs() <= 0) return { valid: 'unknown' };
       if (this.#choices.learned > LEARNED_MAX) return { valid: 'unknown' };
       if (this.#contradiction === undefined) {
         const choice = this.#nextChoice();
@@ -87,51 +88,52 @@ export class Search {
 
   orderOf(key: number): Int32Array {
     const { first } = this.#polygraph.runs;
-    return this.#line.subarray(first[key], first[key + 1]);
+    return this.#runAt.subarray(first[key], first[key + 1]);
   }
 
-  /** Sorts the runs of each key. The earliest run of all is looked at first. */
-  #lineUp(): void {
+  /** Sorts the runs by place and then, stably, by key. The earliest run ends up on top of the stack. */
+  #sortRuns(): void {
     const { runs, graph } = this.#polygraph;
     const places = Int32Array.from(runs.key, (_, run) => Math.max(0, this.#polygraph.placeOf(run)));
     const order = groupBy(places, graph.nodes).places;
     const keys = Int32Array.from(order, (run) => runs.key[run]);
     for (const [slot, index] of groupBy(keys, runs.first.length).places.entries()) {
-      this.#line[slot] = order[index];
-      this.#slot[order[index]] = slot;
+      this.#runAt[slot] = order[index];
+      this.#slotOf[order[index]] = slot;
     }
-    for (const run of order.reverse()) this.#reopen(run);
+    for (const run of order.reverse()) this.#markUnchecked(run);
   }
 
-  #reopen(run: number): void {
-    if (this.#isOpen[run] === 1) return;
-    this.#isOpen[run] = 1;
-    this.#open.push(run);
+  #markUnchecked(run: number): void {
+    if (this.#isUnchecked[run] === 1) return;
+    this.#isUnchecked[run] = 1;
+    this.#unchecked.push(run);
   }
 
   /** Looks for two neighbours that overlap, and chooses which one comes first. Undefined if there are none. */
   #nextChoice(): number | undefined {
-    this.#followMoves();
-    for (let run = this.#open.pop(); run !== undefined; run = this.#open.pop()) {
-      this.#isOpen[run] = 0;
-      this.#moveInLine(run);
-      const slot = this.#slot[run];
+    this.#markMovedRuns();
+    for (let run = this.#unchecked.pop(); run !== undefined; run = this.#unchecked.pop()) {
+      this.#isUnchecked[run] = 0;
+      this.#resort(run);
+      const slot = this.#slotOf[run];
       for (const left of [slot - 1, slot]) {
-        const [earlier, later] = [this.#line[left], this.#line[left + 1]];
+        const earlier = this.#runAt[left];
+        const later = this.#runAt[left + 1];
         if (!this.#areNeighbours(left) || this.#polygraph.isBefore(earlier, later)) continue;
-        this.#reopen(run);
-        return this.#prefer(earlier, later);
+        this.#markUnchecked(run);
+        return this.#chooseOrder(earlier, later);
       }
     }
     return undefined;
   }
 
-  #followMoves(): void {
+  #markMovedRuns(): void {
     const { moved } = this.#polygraph.graph;
     const { starts, places } = this.#bounds;
     for (const node of moved.values) {
       for (let place = starts[node]; place < starts[node + 1]; place++)
-        this.#reopen(this.#boundOf[places[place]]);
+        this.#markUnchecked(this.#boundOf[places[place]]);
     }
     moved.length = 0;
   }
@@ -142,32 +144,36 @@ export class Search {
     return slot >= 0 && slot + 1 < key.length && key[slot] === key[slot + 1] && slot > first[key[slot]];
   }
 
-  #moveInLine(run: number): void {
-    const start = this.#slot[run];
-    while (this.#isWrong(this.#slot[run] - 1)) this.#swap(this.#slot[run] - 1);
-    while (this.#isWrong(this.#slot[run])) this.#swap(this.#slot[run]);
-    if (this.#slot[run] !== start) this.#reopen(this.#line[start]);
+  /**
+   * Moves the run to its slot, like one step of an insertion sort. The run that takes over its old slot is checked too.
+   */
+  #resort(run: number): void {
+    const start = this.#slotOf[run];
+    while (this.#isOutOfOrder(this.#slotOf[run] - 1)) this.#swap(this.#slotOf[run] - 1);
+    while (this.#isOutOfOrder(this.#slotOf[run])) this.#swap(this.#slotOf[run]);
+    if (this.#slotOf[run] !== start) this.#markUnchecked(this.#runAt[start]);
   }
 
-  #isWrong(slot: number): boolean {
+  #isOutOfOrder(slot: number): boolean {
     const polygraph = this.#polygraph;
     if (!this.#areNeighbours(slot)) return false;
-    return polygraph.placeOf(this.#line[slot]) > polygraph.placeOf(this.#line[slot + 1]);
+    return polygraph.placeOf(this.#runAt[slot]) > polygraph.placeOf(this.#runAt[slot + 1]);
   }
 
   #swap(slot: number): void {
-    const [run, next] = [this.#line[slot], this.#line[slot + 1]];
-    this.#line[slot] = next;
-    this.#line[slot + 1] = run;
-    this.#slot[next] = slot;
-    this.#slot[run] = slot + 1;
+    const run = this.#runAt[slot];
+    const next = this.#runAt[slot + 1];
+    this.#runAt[slot] = next;
+    this.#runAt[slot + 1] = run;
+    this.#slotOf[next] = slot;
+    this.#slotOf[run] = slot + 1;
   }
 
   /** Chooses the order of the two runs that is closer to the first guess. */
-  #prefer(run: number, next: number): number {
+  #chooseOrder(run: number, next: number): number {
     const polygraph = this.#polygraph;
-    const keep = polygraph.overlap(run, next, this.#guess);
-    const swap = polygraph.overlap(next, run, this.#guess);
+    const keep = polygraph.overlap(run, next, this.#initialPlace);
+    const swap = polygraph.overlap(next, run, this.#initialPlace);
     return keep <= swap ? this.#choices.of(run, next) : this.#choices.of(next, run);
   }
 
@@ -178,6 +184,7 @@ export class Search {
     for (const clause of clauses) {
       for (const source of clause.sources) clauses.add(source);
       for (const txn of clause.assumed ?? []) assumed.add(txn);
+      // The clauses without sources come from cycles. Both choices of a pair are stored as the even one.
       if (clause.sources.length === 0) for (const choice of clause.choices) choices.add(choice & ~1);
     }
     const pairs = [...choices].map((choice): Pair => {

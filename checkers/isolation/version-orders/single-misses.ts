@@ -20,15 +20,15 @@ const BYTES_MAX = 2 ** 28;
 /** Whether the versions have an order in which no cycle has exactly one anti-dependency. */
 export function allowsNoSingleMiss(problem: VersionOrderProblem, remainingMs: () => number): Validity {
   const pairs = sum(problem.keys.map(({ writers }) => (writers.length * (writers.length - 1)) / 2));
-  if (pairs > PAIRS_MAX || pairs * Dependencies.bytesFor(problem.nodes) > BYTES_MAX) return 'unknown';
-  const table = new Dependencies(problem.nodes);
+  if (pairs > PAIRS_MAX || pairs * Closure.bytesFor(problem.nodes) > BYTES_MAX) return 'unknown';
+  const table = new Closure(problem.nodes);
   const { from, to, kind } = problem;
   for (let edge = 0; edge < from.length; edge++) if (kind[edge] !== RW) table.add(from[edge], to[edge]);
-  return complete(new Orders(problem), table, remainingMs);
+  return complete(new ReadConstraints(problem), table, remainingMs);
 }
 
 /** Orders all versions, beginning with what follows from the table. */
-function complete(orders: Orders, table: Dependencies, remainingMs: () => number): Validity {
+function complete(orders: ReadConstraints, table: Closure, remainingMs: () => number): Validity {
   if (!orders.conclude(table)) return false;
   const open = orders.openPair(table);
   if (open === undefined) return true;
@@ -43,7 +43,7 @@ function complete(orders: Orders, table: Dependencies, remainingMs: () => number
 }
 
 /** The transitive closure of the dependencies, with one bit for each pair of nodes. */
-class Dependencies {
+class Closure {
   readonly #nodes: number;
   readonly #words: number;
   /** For each node, the nodes that depend on it. */
@@ -59,8 +59,8 @@ class Dependencies {
     return nodes * Math.ceil(nodes / 32) * 4;
   }
 
-  copy(): Dependencies {
-    return new Dependencies(this.#nodes, this.#rows.slice());
+  copy(): Closure {
+    return new Closure(this.#nodes, this.#rows.slice());
   }
 
   /** Whether the later node depends on the earlier one. */
@@ -76,7 +76,8 @@ class Dependencies {
   }
 
   #addRow(node: number, later: number): void {
-    const [to, from] = [node * this.#words, later * this.#words];
+    const to = node * this.#words;
+    const from = later * this.#words;
     for (let word = 0; word < this.#words; word++) this.#rows[to + word] |= this.#rows[from + word];
     this.#rows[to + (later >>> 5)] |= 1 << (later & 31);
   }
@@ -88,7 +89,7 @@ class Dependencies {
 }
 
 /** The constraints that the reads put on the order of versions. */
-class Orders {
+class ReadConstraints {
   readonly #problem: VersionOrderProblem;
 
   constructor(problem: VersionOrderProblem) {
@@ -96,7 +97,7 @@ class Orders {
   }
 
   /** Draws conclusions until nothing new follows. Returns false if they contradict each other. */
-  conclude(table: Dependencies): boolean {
+  conclude(table: Closure): boolean {
     let isNew = true;
     while (isNew) {
       isNew = false;
@@ -106,11 +107,11 @@ class Orders {
         isNew = true;
       }
     }
-    return !table.hasCycle() && !this.#missesOne(table);
+    return !table.hasCycle() && !this.#hasMissedVersion(table);
   }
 
   /** A reader that depends on another writer of the key read a version that came after that writer's. */
-  *#conclusions(table: Dependencies): Generator<readonly [number, number], void> {
+  *#conclusions(table: Closure): Generator<readonly [number, number], void> {
     for (const { writers, readers } of this.#problem.keys) {
       for (const [place, writer] of writers.entries()) {
         for (const reader of readers[place]) {
@@ -123,7 +124,7 @@ class Orders {
   }
 
   /** Whether a reader depends on a version that certainly came after the one that it read. */
-  #missesOne(table: Dependencies): boolean {
+  #hasMissedVersion(table: Closure): boolean {
     const { from, to, kind, keys } = this.#problem;
     for (const [edge, reader] of from.entries())
       if (kind[edge] === RW && table.has(to[edge], reader)) return true;
@@ -133,10 +134,10 @@ class Orders {
   }
 
   /** Two writers of a key whose order is open, in their likely order. */
-  openPair(table: Dependencies): readonly [number, number] | undefined {
+  openPair(table: Closure): readonly [number, number] | undefined {
     const { keys, likely } = this.#problem;
     for (const { writers } of keys) {
-      const sorted = writers.toSorted((one, other) => likely[one] - likely[other]);
+      const sorted = writers.toSorted((a, b) => likely[a] - likely[b]);
       for (let place = 1; place < sorted.length; place++) {
         for (let earlier = place - 1; earlier >= 0; earlier--) {
           const pair = [sorted[earlier], sorted[place]] as const;

@@ -31,11 +31,11 @@ const NONE = -1;
 const UNCLEAR = -1;
 
 /** The longest read of a key, position by position. Positions count from 1, and 0 stands for the empty list. */
-interface Places {
+interface LongestRead {
   /** The rank (index in `#groups`) of the step that appended the element, or NONE. */
   readonly ranks: Int32Array;
   /** 1 if the same transaction appended more after it. */
-  readonly halfway: Uint8Array;
+  readonly isIntermediate: Uint8Array;
   /** The version that ends with the element, or contains it. */
   readonly versions: Int32Array;
 }
@@ -58,17 +58,17 @@ class ListVersions {
   readonly #groups: Groups;
   /** The columns of the steps by rank, so that memory is read in order. */
   readonly #f: Int32Array;
-  readonly #by: Int32Array;
+  readonly #transactionAt: Int32Array;
   readonly #argument: Int32Array;
   readonly #builder: VersionBuilder;
   /** For each element, its place in the longest read of the current key. */
-  readonly #placeOf: Int32Array;
-  /** For each append, by rank, the place of its element in the longest read. */
-  readonly #place: Int32Array;
+  readonly #placeOfElement: Int32Array;
+  /** For each append, by rank, the place of its element in the longest read: 0 if no read shows it, or UNCLEAR. */
+  readonly #placeOfAppend: Int32Array;
   /** The last element of each version. */
-  readonly #last = new Ints();
+  readonly #lastElement = new Ints();
   /** For each element, how many steps appended it to the current key, minus its occurrences in the longest read. */
-  readonly #left: Int32Array;
+  readonly #unmatchedAppends: Int32Array;
   /** Positions in a key's longest read whose elements do not identify their writer. */
   readonly #unclear = new Map<number, Set<number>>();
   readonly #findings: ReadFindings;
@@ -82,16 +82,16 @@ class ListVersions {
     this.#groups = groupBy(key.values, transactions.keys.size);
     const { starts } = this.#groups;
     this.#f = sortedBy(key.values, starts, f.values);
-    this.#by = sortedBy(key.values, starts, transaction.values);
+    this.#transactionAt = sortedBy(key.values, starts, transaction.values);
     this.#argument = sortedBy(key.values, starts, argument.values);
-    this.#place = new Int32Array(transactions.steps.key.length);
+    this.#placeOfAppend = new Int32Array(transactions.steps.key.length);
     // Reads may show elements that no transaction appended. They need numbers too.
     for (const { longest, strays } of lists.states) {
       for (const element of longest) lists.elements.idOf(element);
       for (const list of strays.values()) for (const element of list) lists.elements.idOf(element);
     }
-    this.#placeOf = new Int32Array(lists.elements.size);
-    this.#left = new Int32Array(lists.elements.size);
+    this.#placeOfElement = new Int32Array(lists.elements.size);
+    this.#unmatchedAppends = new Int32Array(lists.elements.size);
   }
 
   find(): Versions {
@@ -100,16 +100,16 @@ class ListVersions {
     for (const [key, state] of states.entries()) this.#findPlaces(key, state);
     for (const [key, state] of states.entries()) this.#makeVersions(key, state);
     return this.#builder.end((version) => {
-      const last = this.#last.at(version);
+      const last = this.#lastElement.at(version);
       return last === NONE ? null : elements.at(last);
     });
   }
 
   /** Calls `use` with the rank of each step of the key that did `f`, and with its transaction. */
-  #each(key: number, f: number, use: (rank: number, transaction: number) => void): void {
+  #forEachStep(key: number, f: number, use: (rank: number, transaction: number) => void): void {
     const { starts } = this.#groups;
     for (let rank = starts[key]; rank < starts[key + 1]; rank++)
-      if (this.#f[rank] === f) use(rank, this.#by[rank]);
+      if (this.#f[rank] === f) use(rank, this.#transactionAt[rank]);
   }
 
   #stepAt(rank: number): number {
@@ -129,46 +129,47 @@ class ListVersions {
     const strays = new Set<number>();
     for (const list of state.strays.values()) for (const element of list) strays.add(elements.idOf(element));
     /** The first step that appended each unclear element. */
-    const first = new Map<number, number>();
-    this.#each(key, WRITE, (rank, transaction) => {
+    const firstAppend = new Map<number, number>();
+    this.#forEachStep(key, WRITE, (rank, transaction) => {
       const element = this.#argument[rank];
-      this.#place[rank] = this.#placeOf[element];
-      if (this.#place[rank] === UNCLEAR && !this.#transactions.hasAborted(transaction)) {
-        const other = first.get(element);
-        if (other === undefined) first.set(element, rank);
+      this.#placeOfAppend[rank] = this.#placeOfElement[element];
+      if (this.#placeOfAppend[rank] === UNCLEAR && !this.#transactions.hasAborted(transaction)) {
+        const other = firstAppend.get(element);
+        if (other === undefined) firstAppend.set(element, rank);
         else this.#findings.ambiguous(key, this.#stepAt(other), this.#stepAt(rank));
       }
-      if (this.#place[rank] > 0 || strays.has(element)) this.#transactions.observe(transaction);
+      if (this.#placeOfAppend[rank] > 0 || strays.has(element)) this.#transactions.observe(transaction);
     });
-    for (const element of shown) this.#placeOf[element] = 0;
+    for (const element of shown) this.#placeOfElement[element] = 0;
   }
 
   /** Records the position of each element in the longest read. */
   #enterPlaces(key: number, shown: readonly number[]): void {
-    const left = this.#left;
+    const unmatched = this.#unmatchedAppends;
     /** For each element, the steps of aborted transactions that appended it. */
     const aborted = new Map<number, number[]>();
-    this.#each(key, WRITE, (rank, transaction) => {
+    this.#forEachStep(key, WRITE, (rank, transaction) => {
       const element = this.#argument[rank];
-      if (!this.#transactions.hasAborted(transaction)) left[element] += 1;
+      if (!this.#transactions.hasAborted(transaction)) unmatched[element] += 1;
       else addTo(aborted, element, this.#stepAt(rank));
     });
     const unclear = new Set<number>();
     let reader: number | undefined;
     for (const [at, element] of shown.entries()) {
-      const isFirst = this.#placeOf[element] === 0;
-      if (isFirst) this.#placeOf[element] = left[element] > 1 ? UNCLEAR : at + 1;
-      if (!isFirst || this.#placeOf[element] === UNCLEAR) unclear.add(at + 1);
-      left[element] -= 1;
-      if (isFirst || left[element] >= 0) continue;
+      const isFirst = this.#placeOfElement[element] === 0;
+      if (isFirst) this.#placeOfElement[element] = unmatched[element] > 1 ? UNCLEAR : at + 1;
+      if (!isFirst || this.#placeOfElement[element] === UNCLEAR) unclear.add(at + 1);
+      unmatched[element] -= 1;
+      // An element may occur again only as often as it was appended.
+      if (isFirst || unmatched[element] >= 0) continue;
       reader ??= this.#readerOf(key);
       const value = this.#lists.elements.at(element);
       const step = aborted.get(element)?.pop();
       if (step === undefined) this.#findings.repeated(key, reader, value);
       else this.#findings.unexplained(key, reader, value, step);
     }
-    this.#each(key, WRITE, (rank) => void (left[this.#argument[rank]] = 0));
-    for (const element of shown) left[element] = 0;
+    this.#forEachStep(key, WRITE, (rank) => void (unmatched[this.#argument[rank]] = 0));
+    for (const element of shown) unmatched[element] = 0;
     if (unclear.size > 0) this.#unclear.set(key, unclear);
   }
 
@@ -186,7 +187,7 @@ class ListVersions {
       const element = this.#lists.elements.idOf(state.longest[place - 1]);
       if (writer !== NO_WRITER && writer === latest) {
         places.versions[place] = places.versions[place - 1];
-        this.#last.set(places.versions[place], element);
+        this.#lastElement.set(places.versions[place], element);
       } else places.versions[place] = this.#addVersion(this.#builder.add(writer), element);
       latest = writer;
     }
@@ -196,63 +197,68 @@ class ListVersions {
   }
 
   #addVersion(version: number, last: number): number {
-    this.#last.push(last);
+    this.#lastElement.push(last);
     return version;
   }
 
   /** The transaction that did the step with this rank, if it took effect. */
   #writerOf(rank: number): number {
     if (rank === NONE) return NO_WRITER;
-    const writer = this.#by[rank];
+    const writer = this.#transactionAt[rank];
     return this.#transactions.tookEffect(writer) ? writer : NO_WRITER;
   }
 
-  #placesOf(key: number, length: number): Places {
+  #placesOf(key: number, length: number): LongestRead {
     const ranks = new Int32Array(length + 1).fill(NONE);
-    const halfway = new Uint8Array(length + 1);
-    let [latest, latestWriter] = [0, NONE];
-    this.#each(key, WRITE, (rank, writer) => {
-      const place = this.#place[rank];
+    const isIntermediate = new Uint8Array(length + 1);
+    // The place of the previous append, and its transaction. Place 0 means that no read shows it.
+    let previous = 0;
+    let previousWriter = NONE;
+    this.#forEachStep(key, WRITE, (rank, writer) => {
+      const place = this.#placeOfAppend[rank];
       if (place === UNCLEAR) return;
-      if (writer === latestWriter && !this.#transactions.hasAborted(writer)) {
-        halfway[latest] = 1;
-        const isReversed = place > 0 && (latest === 0 || latest > place);
+      if (writer === previousWriter && !this.#transactions.hasAborted(writer)) {
+        isIntermediate[previous] = 1;
+        // Reads must show the appends of one transaction in order, and a later one only with the earlier ones.
+        const isReversed = place > 0 && (previous === 0 || previous > place);
         if (isReversed && this.#transactions.tookEffect(writer)) this.#findings.reversed(key, writer);
       }
-      [latest, latestWriter] = [place, writer];
+      previous = place;
+      previousWriter = writer;
       if (place === 0) return;
       // If two steps appended the element, one of them aborted.
       if (this.#writerOf(ranks[place]) === NO_WRITER) ranks[place] = rank;
     });
-    halfway[0] = 0;
-    return { ranks, halfway, versions: new Int32Array(length + 1) };
+    isIntermediate[0] = 0;
+    return { ranks, isIntermediate, versions: new Int32Array(length + 1) };
   }
 
   /** Adds the versions that took effect and that no read shows. */
   #addUnread(key: number): void {
     let latest = NO_WRITER;
-    this.#each(key, WRITE, (rank, writer) => {
-      if (this.#place[rank] !== 0 || !this.#transactions.tookEffect(writer)) return;
-      if (writer === latest) this.#last.set(this.#last.length - 1, this.#argument[rank]);
+    this.#forEachStep(key, WRITE, (rank, writer) => {
+      if (this.#placeOfAppend[rank] !== 0 || !this.#transactions.tookEffect(writer)) return;
+      if (writer === latest) this.#lastElement.set(this.#lastElement.length - 1, this.#argument[rank]);
       else this.#addVersion(this.#builder.add(writer), this.#argument[rank]);
       latest = writer;
     });
   }
 
-  #addReads(key: number, state: ReadList, places: Places): void {
+  #addReads(key: number, state: ReadList, places: LongestRead): void {
     const wrong = this.#wrongPlaces(key, places);
     const unclear = this.#unclear.get(key);
     const hasStrays = state.strays.size > 0;
     const known = hasStrays ? this.#knownOf(key) : undefined;
     let reported = 0;
-    this.#each(key, READ, (rank, reader) => {
+    this.#forEachStep(key, READ, (rank, reader) => {
       const stray = hasStrays ? state.strays.get(this.#stepAt(rank)) : undefined;
       const length = this.#argument[rank];
-      const agreed = stray === undefined ? length : sharedLength(stray, state.longest);
-      if (known !== undefined && stray !== undefined && agreed < stray.length) {
+      const agreeingLength = stray === undefined ? length : sharedLength(stray, state.longest);
+      if (known !== undefined && stray !== undefined && agreeingLength < stray.length) {
         this.#addStray(key, reader, stray, known);
       }
-      if (agreed < length) return;
+      if (agreeingLength < length) return;
+      // Each wrong element is reported once, for the first read that shows it.
       for (; reported < wrong.length && wrong[reported] <= length; reported++) {
         const place = wrong[reported];
         this.#findings.unexplained(key, reader, state.longest[place - 1], this.#stepAt(places.ranks[place]));
@@ -260,8 +266,8 @@ class ListVersions {
       // The last element of this read was appended several times, so its writer is unknown.
       if (unclear?.has(length) === true) return;
       const writer = this.#writerOf(places.ranks[length]);
-      if (places.halfway[length] === 1 && writer !== NO_WRITER && writer !== reader) {
-        this.#findings.halfway(key, reader, writer, state.longest[length - 1]);
+      if (places.isIntermediate[length] === 1 && writer !== NO_WRITER && writer !== reader) {
+        this.#findings.intermediate(key, reader, writer, state.longest[length - 1]);
       } else this.#builder.read(reader, places.versions[length], this.#stepAt(rank));
     });
     this.#findFutureReads(key, state);
@@ -269,7 +275,7 @@ class ListVersions {
   }
 
   /** Places in the longest read with an element that no transaction appended, or only one that aborted. */
-  #wrongPlaces(key: number, { ranks }: Places): readonly number[] {
+  #wrongPlaces(key: number, { ranks }: LongestRead): readonly number[] {
     const unclear = this.#unclear.get(key);
     const wrong: number[] = [];
     for (let place = 1; place < ranks.length; place++) {
@@ -283,7 +289,7 @@ class ListVersions {
     const { elements, states } = this.#lists;
     const shown = new Set(states[key].longest.map((element) => elements.idOf(element)));
     const ranks = new Map<number, number>();
-    this.#each(key, WRITE, (rank) => void ranks.set(this.#argument[rank], rank));
+    this.#forEachStep(key, WRITE, (rank) => void ranks.set(this.#argument[rank], rank));
     const keepCommitted = filterCommitted(this.#transactions, this.#lists, this.#stepsOf(key));
     return {
       reader: this.#readerOf(key),
@@ -311,7 +317,7 @@ class ListVersions {
   #readerOf(key: number): number {
     const { longest, strays } = this.#lists.states[key];
     let found = NO_WRITER;
-    this.#each(key, READ, (rank, reader) => {
+    this.#forEachStep(key, READ, (rank, reader) => {
       if (found !== NO_WRITER) return;
       const step = this.#stepAt(rank);
       const list = strays.get(step) ?? (this.#lists.valueOf(step) as List);
@@ -323,9 +329,11 @@ class ListVersions {
   /** Transactions that read an element before they appended it. */
   #findFutureReads(key: number, { longest, strays }: ReadList): void {
     const { starts } = this.#groups;
-    let [reader, length] = [NO_WRITER, 0];
+    // The latest transaction that read the key, and the longest prefix of the longest read that it has seen.
+    let reader = NO_WRITER;
+    let length = 0;
     for (let rank = starts[key]; rank < starts[key + 1]; rank++) {
-      const transaction = this.#by[rank];
+      const transaction = this.#transactionAt[rank];
       if (this.#f[rank] === READ) {
         const stray = strays.size === 0 ? undefined : strays.get(this.#stepAt(rank));
         const agreed = stray === undefined ? Infinity : sharedLength(stray, longest);
@@ -333,7 +341,7 @@ class ListVersions {
         reader = transaction;
       }
       const isOwn = this.#f[rank] === WRITE && transaction === reader;
-      if (!isOwn || this.#place[rank] <= 0 || this.#place[rank] > length) continue;
+      if (!isOwn || this.#placeOfAppend[rank] <= 0 || this.#placeOfAppend[rank] > length) continue;
       this.#findings.future(key, reader, this.#lists.elements.at(this.#argument[rank]));
     }
   }
@@ -341,14 +349,19 @@ class ListVersions {
   /**
    * Finds committed elements after one that an aborted transaction appended: they build on a write that never happened.
    */
-  #findDirtyUpdates(key: number, { longest }: ReadList, { ranks }: Places, wrong: readonly number[]): void {
+  #findDirtyUpdates(
+    key: number,
+    { longest }: ReadList,
+    { ranks }: LongestRead,
+    wrong: readonly number[],
+  ): void {
     const aborted = wrong.find((place) => ranks[place] !== NONE);
     if (aborted === undefined) return;
     for (let place = aborted + 1; place < ranks.length; place++) {
       const writer = this.#writerOf(ranks[place]);
       if (writer === NO_WRITER) continue;
-      const by = this.#by[ranks[aborted]];
-      this.#findings.dirtyUpdate(key, by, longest[aborted - 1], writer, longest[place - 1]);
+      const abortedWriter = this.#transactionAt[ranks[aborted]];
+      this.#findings.dirtyUpdate(key, abortedWriter, longest[aborted - 1], writer, longest[place - 1]);
       return;
     }
   }

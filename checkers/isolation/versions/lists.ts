@@ -25,13 +25,15 @@ const UNREAD = -1;
 
 /** A list as the history shows it, and what the current transaction did to it. */
 interface ListState extends ReadList {
-  user: number;
+  lastUser: number;
   /** What the transaction read last, without its own elements. */
   length: number;
-  list: List | undefined;
+  /** That read, if it disagrees with the longest read. */
+  strayRead: List | undefined;
   /** The step of that read. */
   step: number;
-  own: Json[];
+  /** The elements that the transaction has appended so far. */
+  ownAppends: Json[];
 }
 
 export class Lists implements Contents, ReadLists {
@@ -39,7 +41,7 @@ export class Lists implements Contents, ReadLists {
   readonly elements = new Values();
   readonly states: ListState[] = [];
   /** The results of reads that cannot be reconstructed from their length, by step. */
-  readonly #odd = new Map<number, List>();
+  readonly #storedReads = new Map<number, List>();
 
   constructor(transactions: Transactions) {
     this.#transactions = transactions;
@@ -49,8 +51,8 @@ export class Lists implements Contents, ReadLists {
     this.#transactions.addStep(transaction, key, WRITE, this.elements.idOf(value));
     const state = this.#state(transaction, key);
     // Most transactions append to a list once.
-    if (state.own.length === 0) state.own = [value];
-    else state.own.push(value);
+    if (state.ownAppends.length === 0) state.ownAppends = [value];
+    else state.ownAppends.push(value);
   }
 
   read(transaction: number, key: number, value: Json): void {
@@ -66,21 +68,21 @@ export class Lists implements Contents, ReadLists {
 
   #read(transaction: number, key: number, list: List): void {
     const state = this.#state(transaction, key);
-    const { own } = state;
-    const hasOwn = list.length >= own.length && holds(list, own, list.length - own.length);
-    if (!hasOwn) this.#missed(transaction, key, state, list);
-    const length = hasOwn ? list.length - own.length : list.length;
-    const agrees = extend(state, list);
+    const { ownAppends } = state;
+    const endsWithOwnAppends =
+      list.length >= ownAppends.length && containsAt(list, ownAppends, list.length - ownAppends.length);
+    if (!endsWithOwnAppends) this.#reportMissedAppend(transaction, key, state, list);
+    const length = endsWithOwnAppends ? list.length - ownAppends.length : list.length;
+    const agrees = extendLongest(state, list);
     const step = this.#transactions.addStep(transaction, key, READ, length);
-    const shown = agrees ? undefined : list.slice(0, length);
-    const isSame =
-      state.length === length &&
-      (agrees ? state.list === undefined : equal(state.list ?? null, shown ?? null));
-    if (hasOwn && state.length !== UNREAD && !isSame) this.#changed(transaction, key, state, list);
+    const strayRead = agrees ? undefined : list.slice(0, length);
+    const isSameAsBefore = state.length === length && equal(state.strayRead ?? null, strayRead ?? null);
+    if (endsWithOwnAppends && state.length !== UNREAD && !isSameAsBefore)
+      this.#reportChangedRead(transaction, key, state, list);
     state.length = length;
-    state.list = shown;
+    state.strayRead = strayRead;
     state.step = step;
-    if (!hasOwn || shown !== undefined) this.#odd.set(step, list);
+    if (!endsWithOwnAppends || strayRead !== undefined) this.#storedReads.set(step, list);
     if (!agrees) state.strays.set(step, list);
   }
 
@@ -89,7 +91,7 @@ export class Lists implements Contents, ReadLists {
   }
 
   replaceLongest(key: number, longest: List, steps: Iterable<number>): void {
-    for (const step of steps) this.#odd.set(step, this.valueOf(step) as List);
+    for (const step of steps) this.#storedReads.set(step, this.valueOf(step) as List);
     this.states[key].longest = [...longest];
   }
 
@@ -97,8 +99,8 @@ export class Lists implements Contents, ReadLists {
     const { steps, firstStep } = this.#transactions;
     const argument = steps.argument.at(step);
     if (steps.f.at(step) === WRITE) return this.elements.at(argument);
-    const odd = this.#odd.get(step);
-    if (odd !== undefined) return odd;
+    const stored = this.#storedReads.get(step);
+    if (stored !== undefined) return stored;
     const key = steps.key.at(step);
     const own: Json[] = [];
     for (let earlier = firstStep.at(steps.transaction.at(step)); earlier < step; earlier++) {
@@ -111,28 +113,29 @@ export class Lists implements Contents, ReadLists {
   #state(transaction: number, key: number): ListState {
     while (this.states.length <= key) this.states.push(newState());
     const known = this.states[key];
-    if (known.user !== transaction) {
-      known.user = transaction;
+    if (known.lastUser !== transaction) {
+      known.lastUser = transaction;
       known.length = UNREAD;
-      known.list = undefined;
-      known.own = NO_ELEMENTS;
+      known.strayRead = undefined;
+      known.ownAppends = NO_ELEMENTS;
     }
     return known;
   }
 
-  #missed(transaction: number, key: number, { own }: ListState, list: List): void {
+  #reportMissedAppend(transaction: number, key: number, { ownAppends }: ListState, list: List): void {
     this.#transactions.findings.add('internal', ['monotonic-atomic-view'], [transaction], () => {
       const name = nameOfKey(this.#transactions.keys.at(key));
-      return `T1 appended ${show(own.at(-1))} to ${name}, and then read ${showElements(list, own.slice(-1))}`;
+      const result = showElements(list, ownAppends.slice(-1));
+      return `T1 appended ${show(ownAppends.at(-1))} to ${name}, and then read ${result}`;
     });
   }
 
-  #changed(transaction: number, key: number, state: ListState, list: List): void {
+  #reportChangedRead(transaction: number, key: number, state: ListState, list: List): void {
     this.#transactions.findings.add('internal', ['read-atomic'], [transaction], () => {
       const name = nameOfKey(this.#transactions.keys.at(key));
       const before = this.valueOf(state.step);
       if (equal(before, list))
-        return `T1 read ${show(list)} from ${name} both before and after it appended ${show(state.own.at(-1))}`;
+        return `T1 read ${show(list)} from ${name} both before and after it appended ${show(state.ownAppends.at(-1))}`;
       const later = showDifference(list, before);
       return `T1 read ${showDifference(before, list)} from ${name}, and later in the same transaction ${later}`;
     });
@@ -143,16 +146,16 @@ function newState(): ListState {
   return {
     longest: [],
     strays: new Map(),
-    user: -1,
+    lastUser: -1,
     length: UNREAD,
-    list: undefined,
+    strayRead: undefined,
     step: -1,
-    own: NO_ELEMENTS,
+    ownAppends: NO_ELEMENTS,
   };
 }
 
 /** Whether the list has these items from `start` on. */
-function holds(list: List, items: List, start: number): boolean {
+function containsAt(list: List, items: List, start: number): boolean {
   for (let place = 0; place < items.length; place++) {
     if (list[start + place] !== items[place] && !equal(list[start + place], items[place])) return false;
   }
@@ -160,7 +163,7 @@ function holds(list: List, items: List, start: number): boolean {
 }
 
 /** Whether the list agrees with the longest read. If so and the list is longer, it extends the longest read. */
-function extend({ longest }: ListState, list: List): boolean {
+function extendLongest({ longest }: ListState, list: List): boolean {
   const shared = Math.min(list.length, longest.length);
   for (let place = 0; place < shared; place++) {
     if (list[place] !== longest[place] && !equal(list[place], longest[place])) return false;

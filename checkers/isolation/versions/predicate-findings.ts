@@ -10,7 +10,7 @@ import type { Transactions } from './transactions.ts';
 const FORBID_MISSES: readonly Level[] = ['monotonic-atomic-view', 'monotonic-view'];
 const FORBID_PHANTOMS: readonly Level[] = ['read-atomic', 'monotonic-view'];
 
-/** Completes "… had". */
+/** A write in words that follow "T2 had". */
 export const describeWrite = (value: Json): string => (value === null ? 'deleted' : `set to ${show(value)}`);
 
 export class PredicateFindings {
@@ -59,10 +59,10 @@ export class PredicateFindings {
     });
   }
 
-  /** Records a doubt: a transaction did not find the key, and that fits several of its versions. */
+  /** Records that a transaction did not find the key, and that several of its versions explain that. */
   ambiguous(reader: number): void {
-    const { invoked, doubts } = this.#transactions;
-    doubts.push(
+    const { invoked, ambiguities } = this.#transactions;
+    ambiguities.push(
       `several versions of ${this.#name} could explain why operation ${invoked.at(reader)} did not find it`,
     );
   }

@@ -15,8 +15,7 @@ import { PredicateFindings } from './predicate-findings.ts';
 import { ReadFindings } from './read-findings.ts';
 import { NEVER, READ, WRITE, type Transactions } from './transactions.ts';
 
-/** A predicate read. */
-export interface Search {
+export interface PredicateRead {
   readonly predicate: Predicate;
   /** The value of each key that it returned. */
   readonly found: ReadonlyMap<number, Json>;
@@ -26,7 +25,7 @@ export interface Search {
 
 export interface SearchedHistory {
   /** By step. */
-  readonly searches: ReadonlyMap<number, Search>;
+  readonly searches: ReadonlyMap<number, PredicateRead>;
   /** The `init` operations. */
   readonly inits: ReadonlySet<number>;
   /** Whether this is a real key. Predicates are stored as keys too (predicates.ts). */
@@ -42,14 +41,14 @@ const NO_STEP = -1;
 export const AMBIGUOUS_MAX = 50_000;
 
 /** What one step saw of one key. */
-export interface Look {
+export interface KeyRead {
   readonly step: number;
   readonly key: number;
   /** Undefined if a predicate read did not return the key. */
   readonly value: Json | undefined;
 }
 
-export interface AmbiguousRead extends Look {
+export interface AmbiguousRead extends KeyRead {
   /** The steps whose versions fit the read. The reader's own write may be among them. */
   readonly writes: readonly number[];
 }
@@ -70,20 +69,20 @@ export interface PredicateReads {
   readonly ambiguous: readonly AmbiguousRead[];
 }
 
-/** Adds the reads that no version explains to the findings, and the ambiguous ones to the doubts. */
+/** Adds the reads that no version explains to the findings, and the ambiguous ones to `transactions.ambiguities`. */
 export function findPredicateReads(transactions: Transactions, history: SearchedHistory): PredicateReads {
   const { steps } = transactions;
   const { starts, places } = groupBy(steps.key.values, transactions.keys.size);
   const initialState = findInitialState(transactions, history.inits);
   const reads = { steps: new Ints(), seen: new Ints(), ambiguous: [] };
   const keys = Array.from({ length: transactions.keys.size }, (_, key): KeyReads => {
-    const all = [...places.subarray(starts[key], starts[key + 1])];
-    const writes = all.filter((step) => steps.f.at(step) === WRITE);
+    const keySteps = [...places.subarray(starts[key], starts[key + 1])];
+    const writes = keySteps.filter((step) => steps.f.at(step) === WRITE);
     const initial = writes.find((step) => initialState.has(steps.transaction.at(step))) ?? UNBORN;
     const finder = new SourceFinder({ transactions, history, reads, key, initial, writes });
     if (history.isKey(key)) {
-      for (const step of all) if (steps.f.at(step) === READ) finder.addRead(step);
-      for (const [step, search] of history.searches) finder.addSearch(step, search);
+      for (const step of keySteps) if (steps.f.at(step) === READ) finder.addRead(step);
+      for (const [step, search] of history.searches) finder.addPredicateRead(step, search);
     }
     return { versions: finder.versions, end: reads.steps.length };
   });
@@ -128,7 +127,7 @@ interface Fit {
 /** Matches the reads of one key with its writes. */
 class SourceFinder {
   readonly versions: readonly number[];
-  readonly #of: KeyHistory;
+  readonly #keyHistory: KeyHistory;
   readonly #findings: ReadFindings;
   readonly #predicateFindings: PredicateFindings;
   /** All writes, with the initial version first. */
@@ -138,11 +137,11 @@ class SourceFinder {
   readonly #writesByValue = new Map<number, number[]>();
   /** By the id of a value, or by the name of a predicate that did not return the key. */
   readonly #fits = new Map<number | string, Fit>();
-  #isInDoubt = false;
+  #hasAmbiguousRead = false;
 
-  constructor(of: KeyHistory) {
-    const { transactions, key, initial, writes } = of;
-    this.#of = of;
+  constructor(keyHistory: KeyHistory) {
+    const { transactions, key, initial, writes } = keyHistory;
+    this.#keyHistory = keyHistory;
     this.#findings = new ReadFindings(transactions, 'wrote');
     this.#predicateFindings = new PredicateFindings(transactions, key);
     this.#writes = [initial, ...writes.filter((step) => step !== initial)];
@@ -154,11 +153,11 @@ class SourceFinder {
   addRead(step: number): void {
     const value = this.#valueAt(step);
     const fit = value === null ? this.#fitAbsence(ALL_VALUES) : this.#fitValue(value);
-    this.#add({ step, key: this.#of.key, value }, fit);
+    this.#add({ step, key: this.#keyHistory.key, value }, fit);
   }
 
-  addSearch(step: number, { predicate, found }: Search): void {
-    const { key } = this.#of;
+  addPredicateRead(step: number, { predicate, found }: PredicateRead): void {
+    const { key } = this.#keyHistory;
     const value = found.get(key);
     if (value !== undefined && !predicate.matches(value))
       this.#predicateFindings.mismatch(this.#transactionAt(step), predicate, value);
@@ -183,35 +182,36 @@ class SourceFinder {
     return { fits, versions, dirty: fitting.filter((step) => !this.#isVersion(step)) };
   }
 
-  #add(look: Look, fit: Fit, predicate?: Predicate): void {
-    const { reads } = this.#of;
-    const reader = this.#transactionAt(look.step);
-    const own = this.#writesByTransaction.get(reader);
-    if (own !== undefined && this.#showsOwnWrite(look, fit, own, predicate)) return;
-    // The reader's own version is the result of a later step.
-    const ownVersion = own?.at(-1);
-    const isOwnAmong = ownVersion !== undefined && fit.fits(this.#valueAt(ownVersion));
-    const count = fit.versions.length - Number(isOwnAmong);
-    if (count === 0) this.#addUnexplained(look, fit, predicate);
-    else if (count === 1) {
-      reads.steps.push(look.step);
+  /** Records the read by the number of other transactions' versions that fit it: none, one or several. */
+  #add(read: KeyRead, fit: Fit, predicate?: Predicate): void {
+    const { reads } = this.#keyHistory;
+    const reader = this.#transactionAt(read.step);
+    const ownWrites = this.#writesByTransaction.get(reader);
+    if (ownWrites !== undefined && this.#showsOwnWrite(read, fit, ownWrites, predicate)) return;
+    // The reader's own version comes from a later step, so the read cannot have seen it.
+    const ownVersion = ownWrites?.at(-1);
+    const ownVersionFits = ownVersion !== undefined && fit.fits(this.#valueAt(ownVersion));
+    const candidates = fit.versions.length - Number(ownVersionFits);
+    if (candidates === 0) this.#addUnexplained(read, fit, predicate);
+    else if (candidates === 1) {
+      reads.steps.push(read.step);
       reads.seen.push(fit.versions[fit.versions[0] === ownVersion ? 1 : 0]);
     } else {
       // A read that fits every version rules out no order. But a read of the key itself may be part of a lost update.
-      const fitsAll = count === this.versions.length - Number(own !== undefined);
-      const isUpdate = own !== undefined && look.value !== undefined;
-      if (!fitsAll || isUpdate) this.#addAmbiguous({ ...look, writes: fit.versions });
+      const fitsAll = candidates === this.versions.length - Number(ownWrites !== undefined);
+      const isUpdate = ownWrites !== undefined && read.value !== undefined;
+      if (!fitsAll || isUpdate) this.#addAmbiguous({ ...read, writes: fit.versions });
     }
   }
 
   /** Whether one of the reader's earlier writes explains the read. Only the latest one should. */
   #showsOwnWrite(
-    { step, value }: Look,
+    { step, value }: KeyRead,
     { fits }: Fit,
-    own: readonly number[],
+    ownWrites: readonly number[],
     predicate?: Predicate,
   ): boolean {
-    const written = own.filter((write) => write < step).map((write) => this.#valueAt(write));
+    const written = ownWrites.filter((write) => write < step).map((write) => this.#valueAt(write));
     const latest = written.at(-1);
     // registers.ts has compared the reads of single keys.
     if (latest !== undefined && !fits(latest) && predicate !== undefined)
@@ -220,48 +220,57 @@ class SourceFinder {
   }
 
   #addAmbiguous(read: AmbiguousRead): void {
-    const { reads, key } = this.#of;
+    const { reads, key } = this.#keyHistory;
     if (reads.ambiguous.length < AMBIGUOUS_MAX) reads.ambiguous.push(read);
-    if (this.#isInDoubt) return;
-    this.#isInDoubt = true;
+    if (this.#hasAmbiguousRead) return;
+    this.#hasAmbiguousRead = true;
     const { step, value = null, writes } = read;
     if (value === null) this.#predicateFindings.ambiguous(this.#transactionAt(step));
     else this.#findings.ambiguous(key, writes[0], writes[1]);
   }
 
-  #addUnexplained({ step, key, value }: Look, { fits, dirty }: Fit, predicate?: Predicate): void {
-    const { transactions, initial } = this.#of;
+  #addUnexplained({ step, key, value }: KeyRead, { fits, dirty }: Fit, predicate?: Predicate): void {
+    const { transactions, initial } = this.#keyHistory;
     const reader = this.#transactionAt(step);
-    const write = dirty.find((other) => this.#transactionAt(other) !== reader);
-    if (write !== undefined) {
-      const writer = this.#transactionAt(write);
-      if (value === undefined && predicate !== undefined)
-        this.#predicateFindings.dirtyAbsence(reader, predicate, writer, this.#valueAt(write));
-      else if (transactions.hasAborted(writer)) this.#findings.unexplained(key, reader, value ?? null, write);
-      else this.#findings.halfway(key, reader, writer, value ?? null);
-    } else if (value === undefined && predicate !== undefined) {
+    const isAbsentFromPredicate = value === undefined && predicate !== undefined;
+    const dirtyWrite = dirty.find((other) => this.#transactionAt(other) !== reader);
+    if (dirtyWrite !== undefined) {
+      const writer = this.#transactionAt(dirtyWrite);
+      if (isAbsentFromPredicate)
+        this.#predicateFindings.dirtyAbsence(reader, predicate, writer, this.#valueAt(dirtyWrite));
+      else if (transactions.hasAborted(writer))
+        this.#findings.unexplained(key, reader, value ?? null, dirtyWrite);
+      else this.#findings.intermediate(key, reader, writer, value ?? null);
+      return;
+    }
+    if (isAbsentFromPredicate) {
       const others = this.versions.filter((version) => this.#transactionAt(version) !== reader);
       this.#predicateFindings.miss(reader, predicate, () => others.map((version) => this.#valueAt(version)));
-    } else if (value === undefined || value === null)
+      return;
+    }
+    if (value === undefined || value === null) {
       this.#predicateFindings.initMissed(reader, this.#transactionAt(initial), this.#valueAt(initial));
-    else if (this.#writesByTransaction.get(reader)?.some((own) => fits(this.#valueAt(own))) === true)
-      this.#findings.future(key, reader, value);
+      return;
+    }
+    const ownWrites = this.#writesByTransaction.get(reader) ?? [];
+    if (ownWrites.some((write) => fits(this.#valueAt(write)))) this.#findings.future(key, reader, value);
     else this.#findings.unexplained(key, reader, value, NO_STEP);
   }
 
   #isVersion(step: number): boolean {
-    if (step === this.#of.initial) return true;
+    if (step === this.#keyHistory.initial) return true;
     const writer = this.#transactionAt(step);
     return (
-      !this.#of.transactions.hasAborted(writer) && this.#writesByTransaction.get(writer)?.at(-1) === step
+      !this.#keyHistory.transactions.hasAborted(writer) &&
+      this.#writesByTransaction.get(writer)?.at(-1) === step
     );
   }
 
   #transactionAt(step: number): number {
-    return this.#of.transactions.steps.transaction.at(step);
+    return this.#keyHistory.transactions.steps.transaction.at(step);
   }
 
   #valueAt(step: number): Json {
-    return step === UNBORN ? null : this.#of.history.valueOf(step);
+    return step === UNBORN ? null : this.#keyHistory.history.valueOf(step);
   }
 }

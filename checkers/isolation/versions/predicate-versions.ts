@@ -3,12 +3,12 @@
  * place. predicate-reads.ts has found which version each read saw.
  */
 import type { Json } from '../../../harness/base/json.ts';
-import { UNBORN, type Look, type PredicateReads, type SearchedHistory } from './predicate-reads.ts';
+import { UNBORN, type KeyRead, type PredicateReads, type SearchedHistory } from './predicate-reads.ts';
 import type { Transactions } from './transactions.ts';
 import { NO_WRITER, VersionBuilder, type Versions } from './versions.ts';
 
 /** An ambiguous read, with the step whose version it is taken to have seen. */
-export interface ChosenRead extends Pick<Look, 'step' | 'key'> {
+export interface ChosenRead extends Pick<KeyRead, 'step' | 'key'> {
   readonly source: number;
 }
 
@@ -37,7 +37,7 @@ export function buildPredicateVersions(
     const added = (chosenByKey.get(key) ?? []).map(({ step, source }) => [step, source]);
     for (; read < end; read++) added.push([steps.at(read), seen.at(read)]);
     // The graph expects the reads of a transaction to follow one another.
-    for (const [step, write] of added.sort(([one], [other]) => one - other))
+    for (const [step, write] of added.sort(([a], [b]) => a - b))
       builder.read(transactionAt(step), versions.get(write) as number, step);
   }
   return {

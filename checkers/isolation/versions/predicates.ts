@@ -22,7 +22,7 @@ import { readPredicate, type Predicate } from './predicate.ts';
 import {
   findPredicateReads,
   type PredicateReads,
-  type Search,
+  type PredicateRead,
   type SearchedHistory,
 } from './predicate-reads.ts';
 import { buildPredicateVersions, type ChosenRead } from './predicate-versions.ts';
@@ -32,7 +32,7 @@ import type { Versions } from './versions.ts';
 
 type PlainStep = readonly [f: 'r' | 'w', key: Json, value: Json];
 
-/** Asked for every step of a history of registers, where a set would be slower. */
+/** This runs for every step of a history of registers, and a lookup in a set would be slower. */
 const isPredicateStep = (f: unknown): boolean => f === 'rp' || f === 'insert' || f === 'delete';
 
 /** Whether the operation gives each key its initial value. */
@@ -62,7 +62,7 @@ function propertyOf(key: Json): string {
 }
 
 export class Predicates implements Contents, SearchedHistory {
-  readonly searches = new Map<number, Search>();
+  readonly searches = new Map<number, PredicateRead>();
   readonly inits = new Set<number>();
   readonly #transactions: Transactions;
   /** Reads and writes of single keys. */
@@ -97,17 +97,17 @@ export class Predicates implements Contents, SearchedHistory {
           'expected a list such as [["insert", "x", 1], ["rp", "true", null]]',
       );
     }
-    return (value as readonly Json[]).map((step) => this.#plain(index, step));
+    return (value as readonly Json[]).map((step) => this.#toPlainStep(index, step));
   }
 
-  #plain(index: number, step: Json): PlainStep {
+  #toPlainStep(index: number, step: Json): PlainStep {
     const parts: readonly (Json | undefined)[] = asList(step);
     const [f, key, value = null] = parts;
     if (key !== undefined) {
       if (f === 'r' || f === 'read') return ['r', this.#keyOf(key), value];
       if (f === 'w' || f === 'write' || f === 'insert') return ['w', this.#keyOf(key), value];
       if (f === 'delete') return ['w', this.#keyOf(key), null];
-      if (f === 'rp') return ['r', this.#nameOf(index, key), this.#found(index, value)];
+      if (f === 'rp') return ['r', this.#registerPredicate(index, key), this.#requireFoundKeys(index, value)];
     }
     throw new UsageError(
       `operation ${index} has the step ${show(step)}; ` +
@@ -121,7 +121,7 @@ export class Predicates implements Contents, SearchedHistory {
     return getOrInsert(this.#keys, property, () => key);
   }
 
-  #nameOf(index: number, given: Json): string {
+  #registerPredicate(index: number, given: Json): string {
     const predicate = readPredicate(given);
     if (predicate === undefined) {
       throw new UsageError(
@@ -133,7 +133,7 @@ export class Predicates implements Contents, SearchedHistory {
     return predicate.name;
   }
 
-  #found(index: number, value: Json): Json {
+  #requireFoundKeys(index: number, value: Json): Json {
     if (value === null || isJsonObject(value)) return value;
     throw new UsageError(
       `operation ${index} has a predicate read that found ${show(value)}; expected keys with values, such as {"x": 1}`,
@@ -152,7 +152,7 @@ export class Predicates implements Contents, SearchedHistory {
     }
     const { keys } = this.#transactions;
     const found = Object.entries(value ?? {}).map(
-      ([name, one]) => [keys.idOf(this.#keyOf(name)), one as Json] as const,
+      ([name, foundValue]) => [keys.idOf(this.#keyOf(name)), foundValue as Json] as const,
     );
     const step = this.#transactions.addStep(transaction, key, READ, 0);
     this.searches.set(step, { predicate, found: new Map(found), value });

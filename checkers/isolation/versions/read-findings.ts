@@ -7,8 +7,8 @@ import { showAround } from '../../common/excerpt.ts';
 
 const NO_STEP = -1;
 
-/** A dirty read may show elements that are undone later. But even it shows the committed ones in their order. */
-const forbidDisorder = (isCommitted: boolean): Level[] => [
+/** Read uncommitted allows reads that disagree in elements which may be undone later, but not in committed ones. */
+const levelsForbiddingDisorder = (isCommitted: boolean): Level[] => [
   isCommitted ? 'read-uncommitted' : 'read-committed',
 ];
 
@@ -37,7 +37,7 @@ export class ReadFindings {
   }
 
   /** An intermediate read (G1b): the writer itself later replaced the value, or appended more. */
-  halfway(key: number, reader: number, writer: number, value: Json): void {
+  intermediate(key: number, reader: number, writer: number, value: Json): void {
     const next = this.#wrote === 'appended' ? 'appended more' : 'replaced it';
     this.#transactions.findings.add(
       'G1b',
@@ -83,19 +83,20 @@ export class ReadFindings {
   ): void {
     this.#transactions.findings.add(
       'incompatible-order',
-      forbidDisorder(isCommitted),
+      levelsForbiddingDisorder(isCommitted),
       [reader, other],
       () => {
         const at = forkOf(value, longest);
-        const [one, two] = [showAround(value, at), showAround(longest, at)];
+        const shownRead = showAround(value, at);
+        const shownLongest = showAround(longest, at);
         const fork = `element ${at + 1} is ${show(value[at])} for T1, but ${show(longest[at])} for T2`;
-        return `T1 read ${one} from ${this.#name(key)}, and T2 read ${two}: ${fork}`;
+        return `T1 read ${shownRead} from ${this.#name(key)}, and T2 read ${shownLongest}: ${fork}`;
       },
     );
   }
 
   reversed(key: number, writer: number): void {
-    const excludes = forbidDisorder(this.#transactions.returned.at(writer) !== NEVER);
+    const excludes = levelsForbiddingDisorder(this.#transactions.returned.at(writer) !== NEVER);
     this.#transactions.findings.add('incompatible-order', excludes, [writer], () => {
       return `reads of ${this.#name(key)} show the elements that T1 appended in a different order, or only later ones`;
     });
@@ -123,19 +124,19 @@ export class ReadFindings {
   }
 
   /** Two steps that both wrote this value, so that a read does not tell which of them it saw. */
-  ambiguous(key: number, one: number, other: number): void {
-    const { steps, invoked, doubts } = this.#transactions;
-    const [first, second] = [one, other]
-      .map((step) => invoked.at(steps.transaction.at(step)))
+  ambiguous(key: number, step: number, otherStep: number): void {
+    const { steps, invoked, ambiguities } = this.#transactions;
+    const [first, second] = [step, otherStep]
+      .map((write) => invoked.at(steps.transaction.at(write)))
       .sort((earlier, later) => earlier - later);
-    doubts.push(`operations ${first} and ${second} ${this.#wrote} the same value to ${this.#name(key)}`);
+    ambiguities.push(`operations ${first} and ${second} ${this.#wrote} the same value to ${this.#name(key)}`);
   }
 
   /** A step that wrote the initial value again. */
-  returning(key: number, step: number): void {
-    const { steps, invoked, doubts } = this.#transactions;
+  initialValueRewritten(key: number, step: number): void {
+    const { steps, invoked, ambiguities } = this.#transactions;
     const index = invoked.at(steps.transaction.at(step));
-    doubts.push(`operation ${index} wrote the initial value of ${this.#name(key)} again`);
+    ambiguities.push(`operation ${index} wrote the initial value of ${this.#name(key)} again`);
   }
 
   #name(key: number): string {
@@ -144,8 +145,8 @@ export class ReadFindings {
 }
 
 /** The first place at which two lists have different elements, or -1 if one list begins with the other. */
-export function forkOf(one: readonly Json[], other: readonly Json[]): number {
-  return one.findIndex((element, place) => place < other.length && !equal(element, other[place]));
+export function forkOf(list: readonly Json[], other: readonly Json[]): number {
+  return list.findIndex((element, place) => place < other.length && !equal(element, other[place]));
 }
 
 /** A key in a sentence. A number alone would look like a value. */

@@ -37,7 +37,7 @@ export function filterCommitted(
   ofKey: Int32Array,
 ): KeepCommitted {
   const isCommitted = new Map<number, boolean>();
-  for (const step of ofKey.filter((one) => steps.f.at(one) === WRITE)) {
+  for (const step of ofKey.filter((keyStep) => steps.f.at(keyStep) === WRITE)) {
     const end = returned.at(steps.transaction.at(step));
     const element = steps.argument.at(step);
     // A read does not tell which append of a repeated element it shows.
@@ -56,7 +56,7 @@ export function settleLongest(
   const { longest, strays } = lists.states[key];
   const [{ list: best }] = [longest, ...strays.values()]
     .map((list) => ({ list, committed: keepCommitted(list).length }))
-    .sort((one, other) => other.committed - one.committed || other.list.length - one.list.length);
+    .sort((a, b) => b.committed - a.committed || b.list.length - a.list.length);
   if (best === longest) return;
   lists.replaceLongest(key, best, reads);
   for (const step of reads) {
@@ -65,8 +65,8 @@ export function settleLongest(
   }
 }
 
-export function sharedLength(one: List, other: List): number {
-  const length = Math.min(one.length, other.length);
-  for (let place = 0; place < length; place++) if (!equal(one[place], other[place])) return place;
+export function sharedLength(list: List, other: List): number {
+  const length = Math.min(list.length, other.length);
+  for (let place = 0; place < length; place++) if (!equal(list[place], other[place])) return place;
   return length;
 }

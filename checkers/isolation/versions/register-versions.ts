@@ -10,21 +10,21 @@ import { NO_WRITER, VersionBuilder, type Versions } from './versions.ts';
 
 const NONE = -1;
 
-/** The fields of a row, which holds one step. */
+/** A row holds one step in ROW_SIZE integers. These are the offsets of its fields. */
 const STEP = 0;
-const BY = 1;
+const TRANSACTION = 1;
 const VALUE = 2;
-const DID = 3;
-const ROW = 4;
+const ACTION = 3;
+const ROW_SIZE = 4;
 
-/** The values of `DID`. Writes come with their transaction's outcome, which would cost a cache miss to look up. */
+/** The values of ACTION. Writes include their transaction's outcome, which would cost a cache miss to look up. */
 const NOTHING = 0;
 const HAS_READ = 1;
 const ABORTED_WRITE = 2;
 const CRASHED_WRITE = 3;
 const COMMITTED_WRITE = 4;
 
-/** Values are codes here: `initial` is one, and `decode` turns them back. */
+/** Values are integer codes here (registers.ts). `initial` is the code of the initial value. */
 export function registerVersions(
   transactions: Transactions,
   initial: number,
@@ -53,20 +53,25 @@ export function countSetups(
   return count;
 }
 
+function writeAction(returned: number): number {
+  if (returned === ABORTED) return ABORTED_WRITE;
+  return returned === NEVER ? CRASHED_WRITE : COMMITTED_WRITE;
+}
+
 /** One row for each step, sorted by key. The writes of the first `setups` transactions count as nothing. */
 function rowsOf({ steps, returned }: Transactions, starts: Int32Array, setups: number): Int32Array {
-  const rows = new Int32Array(ROW * steps.key.length);
+  const rows = new Int32Array(ROW_SIZE * steps.key.length);
   const next = starts.slice();
   for (let step = 0; step < steps.key.length; step++) {
-    const row = ROW * next[steps.key.at(step)]++;
-    const by = steps.transaction.at(step);
-    const end = returned.at(by);
-    const write = end === ABORTED ? ABORTED_WRITE : end === NEVER ? CRASHED_WRITE : COMMITTED_WRITE;
+    const row = ROW_SIZE * next[steps.key.at(step)]++;
+    const transaction = steps.transaction.at(step);
     const f = steps.f.at(step);
     rows[row + STEP] = step;
-    rows[row + BY] = by;
+    rows[row + TRANSACTION] = transaction;
     rows[row + VALUE] = steps.argument.at(step);
-    rows[row + DID] = f === READ ? HAS_READ : f === WRITE && by >= setups ? write : NOTHING;
+    if (f === READ) rows[row + ACTION] = HAS_READ;
+    else if (f === WRITE && transaction >= setups) rows[row + ACTION] = writeAction(returned.at(transaction));
+    else rows[row + ACTION] = NOTHING;
   }
   return rows;
 }
@@ -78,9 +83,9 @@ class ValueTable {
   readonly second: Int32Array;
   readonly version: Int32Array;
   readonly #value: Int32Array;
-  /** The use of the table in which each slot was filled. */
-  readonly #filled: Int32Array;
-  #use = 0;
+  /** The generation in which each slot was filled. A new generation empties the table without clearing it. */
+  readonly #filledIn: Int32Array;
+  #generation = 0;
   #shift = 0;
 
   constructor(valuesMax: number) {
@@ -89,21 +94,22 @@ class ValueTable {
     this.second = new Int32Array(slots);
     this.version = new Int32Array(slots);
     this.#value = new Int32Array(slots);
-    this.#filled = new Int32Array(slots);
+    this.#filledIn = new Int32Array(slots);
   }
 
   /** Empties the table, and makes room for this many values. */
   reset(values: number): void {
-    this.#use += 1;
+    this.#generation += 1;
+    // A hash keeps its top bits, which gives at least twice as many slots as values.
     this.#shift = Math.clz32(2 * values + 1);
   }
 
   slotOf(value: number): number {
     let slot = Math.imul(value, 0x9e3779b1 | 0) >>> this.#shift;
-    for (; this.#filled[slot] === this.#use; slot = (slot + 1) & (-1 >>> this.#shift)) {
+    for (; this.#filledIn[slot] === this.#generation; slot = (slot + 1) & (-1 >>> this.#shift)) {
       if (this.#value[slot] === value) return slot;
     }
-    this.#filled[slot] = this.#use;
+    this.#filledIn[slot] = this.#generation;
     this.#value[slot] = value;
     this.write[slot] = this.second[slot] = this.version[slot] = NONE;
     return slot;
@@ -141,13 +147,16 @@ class RegisterVersions {
 
   find(): Versions {
     const { keys, returned } = this.#transactions;
-    const [starts, codes, decode] = [this.#starts, this.#codes, this.#decode];
+    const starts = this.#starts;
+    const codes = this.#codes;
+    const decode = this.#decode;
     // A crashed transaction took effect if any key shows it. So all keys are scanned before versions are made.
     if (returned.values.includes(NEVER)) {
-      for (let key = 0; key < keys.size; key++) this.#observe(ROW * starts[key], ROW * starts[key + 1]);
+      for (let key = 0; key < keys.size; key++)
+        this.#observe(ROW_SIZE * starts[key], ROW_SIZE * starts[key + 1]);
     }
     for (let key = 0; key < keys.size; key++)
-      this.#makeVersions(key, ROW * starts[key], ROW * starts[key + 1]);
+      this.#makeVersions(key, ROW_SIZE * starts[key], ROW_SIZE * starts[key + 1]);
     release(this.#rows);
     return this.#builder.end((version) => decode(codes.at(version)));
   }
@@ -157,11 +166,11 @@ class RegisterVersions {
     const rows = this.#rows;
     const table = this.#table;
     this.#enterWrites(start, end);
-    for (let row = start; row < end; row += ROW) {
-      if (rows[row + DID] !== HAS_READ || rows[row + VALUE] === this.#initial) continue;
+    for (let row = start; row < end; row += ROW_SIZE) {
+      if (rows[row + ACTION] !== HAS_READ || rows[row + VALUE] === this.#initial) continue;
       const slot = table.slotOf(rows[row + VALUE]);
-      const isClear = table.write[slot] !== NONE && table.second[slot] === NONE;
-      if (isClear) this.#transactions.observe(rows[table.write[slot] + BY]);
+      const hasOneWriter = table.write[slot] !== NONE && table.second[slot] === NONE;
+      if (hasOneWriter) this.#transactions.observe(rows[table.write[slot] + TRANSACTION]);
     }
   }
 
@@ -169,24 +178,24 @@ class RegisterVersions {
   #enterWrites(start: number, end: number): void {
     const rows = this.#rows;
     const table = this.#table;
-    table.reset((end - start) / ROW);
-    for (let row = start; row < end; row += ROW) {
-      if (rows[row + DID] < ABORTED_WRITE) continue;
+    table.reset((end - start) / ROW_SIZE);
+    for (let row = start; row < end; row += ROW_SIZE) {
+      if (rows[row + ACTION] < ABORTED_WRITE) continue;
       const slot = table.slotOf(rows[row + VALUE]);
       const other = table.write[slot];
-      if (other === NONE || rows[other + DID] === ABORTED_WRITE) table.write[slot] = row;
-      else if (rows[row + BY] !== rows[other + BY] && rows[row + DID] !== ABORTED_WRITE)
+      if (other === NONE || rows[other + ACTION] === ABORTED_WRITE) table.write[slot] = row;
+      else if (rows[row + TRANSACTION] !== rows[other + TRANSACTION] && rows[row + ACTION] !== ABORTED_WRITE)
         table.second[slot] = row;
     }
   }
 
   /** The row's transaction, if the row is a write that took effect. */
   #writerOf(row: number): number {
-    const did = this.#rows[row + DID];
-    const by = this.#rows[row + BY];
-    return did === COMMITTED_WRITE || (did === CRASHED_WRITE && this.#transactions.tookEffect(by))
-      ? by
-      : NO_WRITER;
+    const action = this.#rows[row + ACTION];
+    const writer = this.#rows[row + TRANSACTION];
+    const tookEffect =
+      action === COMMITTED_WRITE || (action === CRASHED_WRITE && this.#transactions.tookEffect(writer));
+    return tookEffect ? writer : NO_WRITER;
   }
 
   #makeVersions(key: number, start: number, end: number): void {
@@ -197,17 +206,18 @@ class RegisterVersions {
     this.#enterWrites(start, end);
     let latest = NO_WRITER;
     let version = initial;
-    for (let row = start; row < end; row += ROW) {
+    for (let row = start; row < end; row += ROW_SIZE) {
       const writer = this.#writerOf(row);
       if (writer === NO_WRITER) continue;
       const value = rows[row + VALUE];
+      // Only the last write of a transaction is a version. Its earlier values lead to the same version.
       if (writer === latest) this.#codes.set(version, value);
       else version = this.#add(writer, value);
       this.#table.version[this.#table.slotOf(value)] = version;
       latest = writer;
     }
-    for (let row = start; row < end; row += ROW)
-      if (rows[row + DID] === HAS_READ) this.#addRead(key, row, initial);
+    for (let row = start; row < end; row += ROW_SIZE)
+      if (rows[row + ACTION] === HAS_READ) this.#addRead(key, row, initial);
   }
 
   #add(writer: number, value: number): number {
@@ -218,26 +228,29 @@ class RegisterVersions {
   #addRead(key: number, row: number, initial: number): void {
     const rows = this.#rows;
     const table = this.#table;
-    const read = rows[row + STEP];
-    const reader = rows[row + BY];
+    const readStep = rows[row + STEP];
+    const reader = rows[row + TRANSACTION];
     const value = rows[row + VALUE];
     const slot = table.slotOf(value);
     const version = table.version[slot];
     const write = table.write[slot];
-    const written = write === NONE ? NONE : rows[write + STEP];
+    const writeStep = write === NONE ? NONE : rows[write + STEP];
     const writer = write === NONE ? NO_WRITER : this.#writerOf(write);
-    if (table.second[slot] !== NONE) this.#findings.ambiguous(key, written, rows[table.second[slot] + STEP]);
+    if (table.second[slot] !== NONE)
+      this.#findings.ambiguous(key, writeStep, rows[table.second[slot] + STEP]);
     else if (value === this.#initial) {
-      if (write === NONE || rows[write + DID] === ABORTED_WRITE) this.#builder.read(reader, initial, read);
-      else this.#findings.returning(key, written);
+      if (write === NONE || rows[write + ACTION] === ABORTED_WRITE)
+        this.#builder.read(reader, initial, readStep);
+      else this.#findings.initialValueRewritten(key, writeStep);
     } else if (version === NONE) {
-      this.#findings.unexplained(key, reader, this.#decode(value), written);
+      // No write that took effect has this value. It gets a version without a writer, so that it is reported once.
+      this.#findings.unexplained(key, reader, this.#decode(value), writeStep);
       table.version[slot] = this.#add(NO_WRITER, value);
-      this.#builder.read(reader, table.version[slot], read);
+      this.#builder.read(reader, table.version[slot], readStep);
     } else if (writer === reader) {
-      if (written > read) this.#findings.future(key, reader, this.#decode(value));
+      if (writeStep > readStep) this.#findings.future(key, reader, this.#decode(value));
     } else if (this.#codes.at(version) !== value)
-      this.#findings.halfway(key, reader, writer, this.#decode(value));
-    else this.#builder.read(reader, version, read);
+      this.#findings.intermediate(key, reader, writer, this.#decode(value));
+    else this.#builder.read(reader, version, readStep);
   }
 }

@@ -24,9 +24,9 @@ const NONE = -1;
 
 /** What the current transaction knows of a register. */
 interface RegisterState {
-  user: number;
+  lastUser: number;
   value: number;
-  isOwn: boolean;
+  isOwnWrite: boolean;
 }
 
 export class Registers implements Contents {
@@ -43,19 +43,19 @@ export class Registers implements Contents {
   write(transaction: number, key: number, value: Json): void {
     const state = this.#state(transaction, key);
     state.value = this.#codeOf(value);
-    state.isOwn = true;
+    state.isOwnWrite = true;
     this.#transactions.addStep(transaction, key, WRITE, state.value);
   }
 
   read(transaction: number, key: number, given: Json): void {
     const state = this.#state(transaction, key);
     const value = this.#codeOf(given);
-    const isOwn = state.isOwn && state.value === value;
-    this.#transactions.addStep(transaction, key, isOwn ? READ_OWN : READ, value);
+    const showsOwnWrite = state.isOwnWrite && state.value === value;
+    this.#transactions.addStep(transaction, key, showsOwnWrite ? READ_OWN : READ, value);
     if (state.value === value) return;
-    if (state.value !== UNSEEN) this.#contradicts(transaction, key, state, given);
+    if (state.value !== UNSEEN) this.#reportInternal(transaction, key, state, given);
     state.value = value;
-    state.isOwn = false;
+    state.isOwnWrite = false;
   }
 
   versions(): Versions {
@@ -66,7 +66,7 @@ export class Registers implements Contents {
     return this.#valueOf(this.#transactions.steps.argument.at(step));
   }
 
-  /** Most values are counters, which stand for themselves. A table of millions of them would be slow and large. */
+  /** Small natural numbers are their own codes, because a table of millions of them would be slow and large. */
   #codeOf(value: Json): number {
     return typeof value === 'number' && value >= 0 && (value | 0) === value
       ? value | 0
@@ -78,24 +78,25 @@ export class Registers implements Contents {
   }
 
   #state(transaction: number, key: number): RegisterState {
-    while (this.#states.length <= key) this.#states.push({ user: NONE, value: UNSEEN, isOwn: false });
+    while (this.#states.length <= key)
+      this.#states.push({ lastUser: NONE, value: UNSEEN, isOwnWrite: false });
     const state = this.#states[key];
-    if (state.user !== transaction) {
-      state.user = transaction;
+    if (state.lastUser !== transaction) {
+      state.lastUser = transaction;
       state.value = UNSEEN;
-      state.isOwn = false;
+      state.isOwnWrite = false;
     }
     return state;
   }
 
-  #contradicts(transaction: number, key: number, { value, isOwn }: RegisterState, found: Json): void {
+  #reportInternal(transaction: number, key: number, { value, isOwnWrite }: RegisterState, found: Json): void {
     const known = this.#valueOf(value);
-    const level = isOwn ? 'monotonic-atomic-view' : 'read-atomic';
+    const level = isOwnWrite ? 'monotonic-atomic-view' : 'read-atomic';
     this.#transactions.findings.add('internal', [level], [transaction], () => {
       const name = nameOfKey(this.#transactions.keys.at(key));
       const before = showDifference(known, found);
       const later = showDifference(found, known);
-      if (isOwn) return `T1 wrote ${before} to ${name}, and then read ${later}`;
+      if (isOwnWrite) return `T1 wrote ${before} to ${name}, and then read ${later}`;
       return `T1 read ${before} from ${name}, and later in the same transaction ${later}`;
     });
   }

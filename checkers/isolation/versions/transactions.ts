@@ -21,7 +21,7 @@ export const READ = 0;
 export const READ_OWN = 1;
 export const WRITE = 2;
 /** A read whose answer is unknown. */
-export const ASKED = 3;
+export const UNANSWERED_READ = 3;
 
 /** Transactions in order of invocation, with their steps. */
 export class Transactions {
@@ -38,7 +38,7 @@ export class Transactions {
   readonly keys = new Values();
   readonly findings = new Findings();
   /** Why some reads do not tell which write they saw, one clause each. */
-  readonly doubts: string[] = [];
+  readonly ambiguities: string[] = [];
   /** Transactions with an unknown outcome whose writes were read. */
   readonly #observed = new Set<number>();
 
@@ -78,8 +78,8 @@ export class Transactions {
   /** The same transactions, whose steps must all be added again in their order. */
   withoutSteps(): Transactions {
     const copy = new Transactions();
-    const { steps, findings, doubts } = copy;
-    return Object.assign(copy, this, { steps, findings, doubts });
+    const { steps, findings, ambiguities } = copy;
+    return Object.assign(copy, this, { steps, findings, ambiguities });
   }
 
   /** The same transactions and steps, before any read has shown which crashed ones took effect. */

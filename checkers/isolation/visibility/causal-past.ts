@@ -31,15 +31,16 @@ export function concludeFromCausalPast(
 ): Method | undefined {
   const past = pastOf(conclusions, part, order);
   const { starts, places } = chainsOf(past);
+  // A pass visits all reads from the beginning of its chain on.
   const work = starts.subarray(0, -1).reduce((sum, at) => sum + past.key.length - past.starts[places[at]], 0);
   if (work > READS_PER_MS * remainingMs()) return undefined;
   const pass = new ChainPass(conclusions, past);
-  // The chain that begins last goes first. So no pass finds clocks of another chain before its own beginning.
+  // The chain that begins last goes first, so the clocks before the beginning of a chain are still NOWHERE.
   let chain = starts.length - 2;
   return (sliceMs) => {
     for (; chain >= 0 && conclusions.missed === undefined; chain--) {
       if (sliceMs() <= 0) return false;
-      pass.follow(places.subarray(starts[chain], starts[chain + 1]));
+      pass.run(places.subarray(starts[chain], starts[chain + 1]));
     }
     return true;
   };
@@ -61,9 +62,13 @@ interface Past {
 function pastOf({ footprints: { reads, versions } }: Conclusions, part: CyclicPart, order: KnownOrder): Past {
   const { original, transactions, edges } = part;
   const position = new Int32Array(transactions);
-  const before = new Int32Array(part.nodes);
-  const [transaction, starts] = [new Ints(part.nodes + 1), new Ints(part.nodes + 2)];
-  const [reader, key, source] = [0, 1, 2].map(() => new Ints(reads.key.length + part.nodes));
+  /** For each node, the position of the previous transaction of its session. */
+  const sessionPredecessor = new Int32Array(part.nodes);
+  const transaction = new Ints(part.nodes + 1);
+  const starts = new Ints(part.nodes + 2);
+  const reader = new Ints(reads.key.length + part.nodes);
+  const key = new Ints(reads.key.length + part.nodes);
+  const source = new Ints(reads.key.length + part.nodes);
   const add = (readKey: number, from: number): void => {
     reader.push(transaction.length);
     key.push(readKey);
@@ -74,14 +79,14 @@ function pastOf({ footprints: { reads, versions } }: Conclusions, part: CyclicPa
     const member = original[node];
     if (member >= transactions) return;
     starts.push(key.length);
-    add(versions.keys, before[node]);
+    add(versions.keys, sessionPredecessor[node]);
     for (let read = reads.starts[member]; read < reads.starts[member + 1]; read++) {
       // A source without a position lies on no cycle with its reader.
       add(reads.key[read], reads.source[read] === NO_WRITER ? NOWHERE : position[reads.source[read]]);
     }
     position[member] = transaction.push(member);
     for (let at = part.starts[node]; order !== 'none' && at < part.starts[node + 1]; at++) {
-      if (kindOf(edges[at]) === SESSION) before[targetOf(edges[at])] = position[member];
+      if (kindOf(edges[at]) === SESSION) sessionPredecessor[targetOf(edges[at])] = position[member];
     }
   });
   starts.push(key.length);
@@ -100,10 +105,12 @@ function chainsOf({ starts, source }: Past): Groups {
   /** The position that follows each one in its chain. */
   const next = new Int32Array(previous.length);
   for (let at = 1; at < previous.length; at++) next[previous[at]] = at;
+  // Marks NOWHERE as taken, so that no chain continues from it.
   next[NOWHERE] = previous.length;
   const chain = new Int32Array(previous.length).fill(-1);
   let chains = 0;
   for (let at = 1; at < previous.length; at++) {
+    // A transaction continues its session's chain, or else that of a source which nothing follows yet.
     let before = next[previous[at]] === at ? previous[at] : NOWHERE;
     for (let read = starts[at]; before === NOWHERE && read < starts[at + 1]; read++) {
       if (next[source[read]] === NOWHERE) before = source[read];
@@ -138,7 +145,7 @@ class ChainPass {
     this.#latest = new Int32Array(keys + 1);
   }
 
-  follow(chain: Int32Array): void {
+  run(chain: Int32Array): void {
     const { writes, versions } = this.#conclusions.footprints;
     const written: number[] = [];
     this.#clock.fill(NOWHERE, chain[0]);
@@ -176,12 +183,17 @@ class ChainPass {
     for (let read = starts[from], end = starts[to]; read < end; read++) {
       const known = clock[source[read]];
       const gain = (known - clock[reader[read]]) | 0;
+      // The same as `clock[reader] = Math.max(known, clock[reader])`.
       clock[reader[read]] = known - (gain & (gain >> 31));
       if (latest[key[read]] > known) suspects[count++] = read;
     }
     return count;
   }
 
+  /**
+   * Finds the chain's last writer of the key that the reader sees. If the source does not see it, it came before the
+   * source.
+   */
   #conclude(read: number): void {
     const { transaction, starts, reader, source } = this.#past;
     const { footprints } = this.#conclusions;
@@ -191,7 +203,8 @@ class ChainPass {
     const end = lowerBound(this.#writers, this.#clock[at] + 1, first, this.#end[key]);
     if (end === first || this.#writers[end - 1] <= this.#clock[source[read]]) return;
     const writer = transaction[this.#writers[end - 1]];
-    const own = footprints.reads.starts[transaction[at]] + read - starts[at] - 1;
-    this.#conclusions.draw(own, writer, footprints.writeOf(writer, key) as number);
+    // The read's number in `footprints.reads`, which lacks the first read that stands for the session.
+    const footprintRead = footprints.reads.starts[transaction[at]] + read - starts[at] - 1;
+    this.#conclusions.draw(footprintRead, writer, footprints.writeOf(writer, key) as number);
   }
 }

@@ -88,7 +88,10 @@ export function concludeFromReads(conclusions: Conclusions, readers: Int32Array,
 class SourceWalk {
   readonly #conclusions: Conclusions;
   readonly #inOrder: boolean;
-  /** The reader's first read of each key, and its earliest read from each source. Lower ones are of other readers. */
+  /**
+   * The reader's first read of each key, and its earliest read from each source. The arrays are not cleared between
+   * readers: an entry below `#start` belongs to an earlier reader.
+   */
   readonly #readOfKey: Int32Array;
   readonly #readOfSource: Int32Array;
   #start = 0;
@@ -104,8 +107,10 @@ class SourceWalk {
   /** Readers must come in ascending order. */
   walk(reader: number): void {
     const { starts, key, source } = this.#conclusions.footprints.reads;
-    const start = (this.#start = starts[reader]);
-    const end = (this.#end = starts[reader + 1]);
+    const start = starts[reader];
+    const end = starts[reader + 1];
+    this.#start = start;
+    this.#end = end;
     if (end - start < 2) return;
     for (let read = end - 1; read >= start; read--) {
       this.#readOfKey[key[read]] = read;
@@ -114,14 +119,17 @@ class SourceWalk {
       if (other < start || this.#stepOf(read) < this.#stepOf(other)) this.#readOfSource[source[read]] = read;
     }
     for (let read = start; read < end; read++) {
-      if (source[read] !== NO_WRITER && this.#readOfSource[source[read]] === read) this.#share(source[read]);
+      if (source[read] !== NO_WRITER && this.#readOfSource[source[read]] === read)
+        this.#concludeOnSharedKeys(source[read]);
     }
   }
 
-  #share(source: number): void {
+  #concludeOnSharedKeys(source: number): void {
     const { footprints } = this.#conclusions;
     const { reads, writes } = footprints;
     const last = writes.starts[source + 1];
+    // Each lookup of a write is a binary search, so it pays only if the source has far more writes than the reader has
+    // reads.
     if (last - writes.starts[source] > 4 * (this.#end - this.#start)) {
       for (let read = this.#start; read < this.#end; read++) {
         const written = footprints.writeOf(source, reads.key[read]);

@@ -11,10 +11,10 @@ import { ABORTED, NEVER, READ, READ_OWN, type Transactions } from './versions/tr
 
 const NOTHING_TO_JUDGE = 'so there is nothing to check';
 
-/** Whether this result of `doubtOf` means that the history shows too little. */
+/** Whether this result of `findUnknownReason` means that the history shows too little. */
 export const lacksEvidence = (why: string | null): boolean => why?.endsWith(NOTHING_TO_JUDGE) === true;
 
-interface Judged {
+interface CheckedHistory {
   readonly transactions: Transactions;
   readonly kind: ObjectKind;
   readonly examined: Examined;
@@ -41,37 +41,38 @@ export function examinedIn({ length, firstStep, endStep, steps }: Transactions):
 }
 
 /** Why the verdict is `unknown`, as a clause. Null if there is no such reason. */
-export function doubtOf(judged: Judged): string | null {
-  const [doubt, ...others] = judged.transactions.doubts;
-  if (judged.transactions.doubts.length > 0 && !judged.isProved) {
+export function findUnknownReason(history: CheckedHistory): string | null {
+  const [firstAmbiguity, ...others] = history.transactions.ambiguities;
+  if (history.transactions.ambiguities.length > 0 && !history.isProved) {
     const more = others.length === 0 ? '' : `, and ${formatCount(others.length)} more cases`;
     const remedy =
-      judged.kind === 'closed-predicate'
+      history.kind === 'closed-predicate'
         ? 'change each key only once after `init`, to a new value'
         : 'write each value to its key only once';
-    return `${doubt}, so it is unknown which write each read saw${more}; ${remedy}`;
+    return `${firstAmbiguity}, so it is unknown which write each read saw${more}; ${remedy}`;
   }
   // No level allows such a read, but a question about certain anomalies may leave it out.
-  if (judged.question.needsDependencies && judged.anomalies.some(({ name }) => name === 'garbage-read'))
+  if (history.question.needsDependencies && history.anomalies.some(({ name }) => name === 'garbage-read'))
     return 'a read returned a value that no transaction wrote, so its dependencies are unknown';
-  const missing = missingIn(judged);
+  const missing = findMissingEvidence(history);
   if (missing !== undefined) return `${missing}, ${NOTHING_TO_JUDGE}`;
-  return hidesCycle(judged)
+  return hidesCycle(history)
     ? 'every possible write order creates a dependency cycle, but the type of anomaly depends on the order'
     : null;
 }
 
-function missingIn({
-  transactions: { returned, doubts },
+function findMissingEvidence({
+  transactions: { returned, ambiguities },
   examined,
   graph,
   question,
   anomalies,
-}: Judged): string | undefined {
+}: CheckedHistory): string | undefined {
   if (!returned.values.some((end) => end !== NEVER && end !== ABORTED)) return 'no transaction committed';
   if (examined.judged === 0) return 'no transaction read anything';
   // The intermediate read of a list is a cycle without any edge in the graph. Ambiguous reads have none either.
-  const areRelated = doubts.length > 0 || hasDependency(graph) || anomalies.some(({ name }) => isCycle(name));
+  const areRelated =
+    ambiguities.length > 0 || hasDependency(graph) || anomalies.some(({ name }) => isCycle(name));
   return question.needsDependencies && !areRelated ? 'no transaction depends on another one' : undefined;
 }
 
@@ -81,8 +82,8 @@ export function hasDependency({ edges }: Graph): boolean {
 }
 
 /** Whether the history may hide a requested kind of cycle, because every order of some writes closes a cycle. */
-function hidesCycle({ question, anomalies, violated }: Judged): boolean {
+function hidesCycle({ question, anomalies, violated }: CheckedHistory): boolean {
   const names = new Set(anomalies.map(({ name }) => name));
-  const levels = question.without.flatMap(weakerThan);
+  const levels = question.anomalyLevels.flatMap(weakerThan);
   return violated.some(({ level, anomaly }) => levels.includes(level) && !names.has(anomaly));
 }
