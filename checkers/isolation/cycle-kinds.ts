@@ -12,7 +12,7 @@ import {
   type CycleKind,
   type CycleName,
 } from './anomalies.ts';
-import { nodeOf } from './graph/components.ts';
+import { nodeOf, type Rules } from './graph/components.ts';
 import type { CyclicParts } from './graph/cyclic-parts.ts';
 import type { Cycle, CyclicPart } from './graph/cycles.ts';
 import { RW, WR, WW } from './graph/graph.ts';
@@ -76,10 +76,7 @@ export function* findCycles(parts: CyclicParts, context: CycleSearchContext): Ge
         const hasPredicate = graph !== withoutPhantoms;
         for (const component of searched.componentsOf(pattern, order)) {
           const rules = rulesOf(pattern, order);
-          // Only transactions have the same number in both graphs.
-          const { original, transactions } = searched.part;
-          const member = component.find((state) => original[nodeOf(state, rules)] < transactions);
-          const transaction = original[nodeOf(member ?? component[0], rules)];
+          const transaction = findTransactionIn(component, searched.part, rules);
           if (known.has(transaction, cycleName(kind, order, hasPredicate))) continue;
           const cycle = searched.search.findIn(component, rules, first, rulesOf(rest, order));
           if (cycle === undefined) continue;
@@ -96,6 +93,16 @@ export function* findCycles(parts: CyclicParts, context: CycleSearchContext): Ge
       }
     }
   }
+}
+
+/** A transaction of the component, which identifies it in both graphs. The numbers of junctions differ between them. */
+function findTransactionIn(
+  component: Int32Array,
+  { original, transactions }: CyclicPart,
+  rules: Rules,
+): number {
+  const place = component.find((candidate) => original[nodeOf(candidate, rules)] < transactions);
+  return original[nodeOf(place ?? component[0], rules)];
 }
 
 /** For each component, the kinds of cycles that it is known to have. */

@@ -12,6 +12,7 @@ import type { Assumptions } from './graph/assumptions.ts';
 import { findCycles } from './cycle-kinds.ts';
 import { findUnknownReason, examinedIn } from './unknown-reasons.ts';
 import { Explainer } from './explain.ts';
+import type { CyclicParts } from './graph/cyclic-parts.ts';
 import { Footprints } from './graph/footprints.ts';
 import {
   COMPLETIONS,
@@ -27,7 +28,14 @@ import { StepRecorder, TransactionRecorder, type ObjectKind, type Recorded } fro
 import { questionOf } from './question.ts';
 import { AnomalyReport, type Anomaly, type Violation } from './report.ts';
 import { decideRepeated } from './repeated-values/index.ts';
-import { allowPhantoms, decideQuestion, findingsOf, levelsOf } from './scope.ts';
+import {
+  redecideWithoutPhantoms,
+  decideQuestion,
+  findingsOf,
+  levelsOf,
+  type Decided,
+  type Inquiry,
+} from './scope.ts';
 import { summaryOf } from './summary.ts';
 import type { ContentOptions } from './versions/transactions.ts';
 
@@ -126,49 +134,36 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   const { timeoutMs = DEFAULT_TIMEOUT_MS, assume = {}, othersMs } = options;
   const scale = scaleOf(options);
   const question = questionOf(options, scale);
-  const versions = contents.versions();
-  const footprints = new Footprints(versions, transactions.length);
-  const areLists = kind === 'list-append';
+  const footprints = new Footprints(contents.versions(), transactions.length);
   const remainingMs = (): number => timeoutMs - (performance.now() - begun);
   const inquiry = { transactions, footprints, scale, question, kind, assume, othersMs, remainingMs };
+
+  // Decide the levels. The judge leaves ambiguous reads out, so these need a further search.
   const decision = decideQuestion(inquiry);
-  const { judge, graph, lost, assumed } = decision;
-  const withoutPhantoms = allowPhantoms(inquiry, decision);
-  const withoutAmbiguousReads = judge.verdicts;
+  const { judge, graph } = decision;
+  const withoutPhantoms = redecideWithoutPhantoms(inquiry, decision);
   const init = kind === 'rw-register' ? (options.init ?? null) : null;
-  const decided =
-    transactions.ambiguities.length === 0
-      ? withoutAmbiguousReads
-      : decideRepeated(recorded, inquiry, init, withoutAmbiguousReads);
-  const report = new AnomalyReport(
-    new Explainer({ transactions, footprints, contents, areLists, assumed }),
-    question.order,
-  );
-  for (const found of findingsOf(inquiry)) report.addFindings(found);
-  // If the requested levels hold and no others are wanted, no cycle needs to be shown.
-  const isAnswered =
-    othersMs === 0 &&
-    question.asked.length > 0 &&
-    question.asked.every((level) => judge.verdicts.get(level) === true);
-  const cycles = findCycles(judge.known, {
-    asked: question.order,
-    isWanted: (level) => !isAnswered && judge.verdicts.get(scale.nameOf(level) ?? level) !== true,
-    lost,
-    withoutPhantoms,
-  });
-  for (const found of cycles) report.addCycle(found, found.cycle);
+  const hasAmbiguousReads = transactions.ambiguities.length > 0;
+  const decided = hasAmbiguousReads
+    ? decideRepeated(recorded, inquiry, init, judge.verdicts)
+    : judge.verdicts;
   const verdicts = Object.fromEntries(
     levels.map((level) => [level, decided.get(scale.nameOf(level) ?? level) ?? 'unknown']),
   ) as Record<Level, Validity>;
   const levelsWith = (valid: Validity): readonly Level[] =>
     levelsOf(inquiry).filter((level) => verdicts[level] === valid);
+
+  // Collect the evidence, and answer the question.
+  const report = reportAnomalies(recorded, inquiry, decision, withoutPhantoms);
   const { anomalies } = report;
   const valid = question.judge(verdicts, anomalies);
   const violated = weakestOf(levelsWith(false)).map((level) =>
     report.violation(level, judge.evidence.get(level)),
   );
+
+  // A history without anomalies passes only if it shows enough. For a question about anomalies, ambiguous reads are
+  // harmless only if the strongest level holds, because a violated level does not tell which anomaly is the cause.
   const examined = examinedIn(transactions);
-  // A level that ambiguous reads rule out does not tell which anomaly is the cause.
   const isProved = (question.asked.length > 0 ? valid : verdicts[scale.strongest]) === true;
   const unknownReason =
     valid === false
@@ -196,6 +191,31 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
     levels: verdicts,
     tookMs: performance.now() - begun,
   };
+}
+
+function reportAnomalies(
+  { transactions, contents, kind }: Recorded,
+  inquiry: Inquiry,
+  { judge, lost, assumed }: Decided,
+  withoutPhantoms: CyclicParts,
+): AnomalyReport {
+  const { footprints, scale, question, othersMs } = inquiry;
+  const explainer = new Explainer({
+    transactions,
+    footprints,
+    contents,
+    areLists: kind === 'list-append',
+    assumed,
+  });
+  const report = new AnomalyReport(explainer, question.order);
+  for (const found of findingsOf(inquiry)) report.addFindings(found);
+  const holds = (level: Level): boolean => judge.verdicts.get(level) === true;
+  // If the requested levels hold and no others are wanted, no cycle needs to be shown.
+  const isAnswered = othersMs === 0 && question.asked.length > 0 && question.asked.every(holds);
+  const isWanted = (level: Level): boolean => !isAnswered && !holds(scale.nameOf(level) ?? level);
+  for (const found of findCycles(judge.known, { asked: question.order, isWanted, lost, withoutPhantoms }))
+    report.addCycle(found, found.cycle);
+  return report;
 }
 
 function scaleOf({ isTimed = true, lacksStarts }: IsolationOptions): Scale {

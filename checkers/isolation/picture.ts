@@ -67,37 +67,25 @@ export function pictureOf(
   const lanes: LanesFigure = {
     shape: 'lanes',
     title: `When the ${calls.length > LANES_MAX ? `first ${LANES_MAX} ` : ''}transactions ran`,
-    lanes: transactions.slice(0, LANES_MAX).map(({ name: laneName, text, outcome }, place) => ({
-      name: laneName,
-      marks: [
-        callMark(
-          calls[place],
-          isMutual || place === 0,
-          outcome === 'fail' ? `${text} (aborted)` : (reads.at(place) ?? text),
-        ),
-      ],
-    })),
+    lanes: transactions.slice(0, LANES_MAX).map(({ name: laneName, text, outcome }, place) => {
+      const isBlamed = isMutual || place === 0;
+      const label = outcome === 'fail' ? `${text} (aborted)` : (reads.at(place) ?? text);
+      return { name: laneName, marks: [callMark(calls[place], isBlamed, label)] };
+    }),
   };
   const figures = cycle.length === 0 ? [lanes] : [ringOf(example), lanes];
   // A table of operations would cut a long transaction before the step that matters.
-  const labels = Object.fromEntries(
-    transactions.flatMap(({ invoked, text, outcome }, place) =>
-      outcome !== 'ok' || isShort(calls[place].completion?.value ?? null)
-        ? []
-        : [[invoked, reads.at(place) ?? text]],
-    ),
-  );
+  const labels: Record<number, string> = {};
+  for (const [place, { invoked, text, outcome }] of transactions.entries()) {
+    const isLong = outcome === 'ok' && !isShort(calls[place].completion?.value ?? null);
+    if (isLong) labels[invoked] = reads.at(place) ?? text;
+  }
   if (!isMutual) return { kind, sentence, figures, labels, culprit: transactions[0].invoked };
-  return {
-    kind,
-    sentence,
-    figures,
-    labels,
-    nodes: [...new Set(calls.flatMap((call) => nodeOf(call) ?? []))],
-  };
+  const nodes = [...new Set(calls.flatMap((call) => nodeOf(call) ?? []))];
+  return { kind, sentence, figures, labels, nodes };
 }
 
-/** The reads in which two transactions disagree, in words. Their other steps would bury the difference. */
+/** The reads in which two transactions disagree, in words. Their other steps would hide the difference. */
 function forkedReads(calls: readonly Call[]): string[] {
   const [first, second = []] = calls.map(({ completion }) =>
     asList(completion?.value)

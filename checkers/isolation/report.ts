@@ -128,22 +128,25 @@ export class AnomalyReport {
     mentioned: readonly DependencyEvidence[],
   ): readonly TransactionEvidence[] {
     const keys = mentioned.flatMap(({ key }) => (key === undefined ? [] : [key]));
-    return [...names.all].map(([transaction, name]) => this.#explainer.transaction(transaction, name, keys));
+    return [...names.byTransaction].map(([transaction, name]) =>
+      this.#explainer.transaction(transaction, name, keys),
+    );
   }
 
+  /** Puts a refutation into words: one cycle, or nested cases that each end in a cycle. */
   #describeRefutation(level: Level, { refutation, members, keys }: Refuted): Violation {
     const names = new Names();
     const mentioned: DependencyEvidence[] = [];
     let hasPhantom = false;
     const describeSteps = (cycle: RefutedCycle): readonly DependencyEvidence[] => {
-      const found = mergeTimeEdges(cycle, (kind) => kind === ORDER).map(({ from, to, kind, key }) => {
+      const steps = mergeTimeEdges(cycle, (kind) => kind === ORDER).map(({ from, to, kind, key }) => {
         const dependency = { from: members[from], to: members[to], kind: kind === ORDER ? SESSION : kind };
-        const supposed = key === undefined ? undefined : keys[key];
-        hasPhantom ||= this.#explainer.isPhantom(dependency, supposed);
-        return this.#explainer.dependency(dependency, names.of, supposed);
+        const supposedKey = key === undefined ? undefined : keys[key];
+        hasPhantom ||= this.#explainer.isPhantom(dependency, supposedKey);
+        return this.#explainer.dependency(dependency, names.of, supposedKey);
       });
-      mentioned.push(...found);
-      return found;
+      mentioned.push(...steps);
+      return steps;
     };
     const describeCase = (current: Refutation, depth: number): string => {
       if ('cycle' in current) return inWords(describeSteps(current.cycle));
@@ -189,10 +192,11 @@ const SINGLE_MISS: AnomalyExample = {
 /** How many levels of nested cases are put into words. */
 const CASE_DEPTH_MAX = 2;
 
+/** Names transactions T1, T2, … in the order in which the text mentions them. */
 class Names {
-  readonly all = new Map<number, string>();
+  readonly byTransaction = new Map<number, string>();
   readonly of: Naming = (transaction) => {
-    return getOrInsert(this.all, transaction, () => `T${this.all.size + 1}`);
+    return getOrInsert(this.byTransaction, transaction, () => `T${this.byTransaction.size + 1}`);
   };
 }
 

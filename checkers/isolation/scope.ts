@@ -20,7 +20,9 @@ import { NO_WRITER } from './versions/versions.ts';
 /** The patterns that need neither anti-dependencies nor lost updates. */
 const WEAK_PATTERNS: readonly Pattern[] = ['writes', 'no-rw', 'seen-then-missed', 'partly-seen', 'causal'];
 
-/** The default time for the other levels, in first slices: five seconds, and more for a long history. */
+/**
+ * The default time for the other levels, as a multiple of `firstSliceMs`: five seconds, and more for a long history.
+ */
 const OTHERS_SLICES = 25;
 
 /** A history, and what the user asks about it. */
@@ -33,7 +35,7 @@ export interface Inquiry extends Pick<JudgedHistory, 'transactions' | 'footprint
   readonly othersMs: number | undefined;
 }
 
-interface Decided {
+export interface Decided {
   readonly judge: Judge;
   readonly graph: Graph;
   /** The pairs of transactions that lost an update. */
@@ -41,7 +43,7 @@ interface Decided {
   readonly assumed: readonly VersionPair[];
 }
 
-/** The levels that the answer speaks of, the weakest first. */
+/** The levels that the answer reports on, the weakest first. */
 export function levelsOf({ scale, question }: Inquiry): readonly Level[] {
   return levels.filter((level) => scale.levels.includes(level) || question.asked.includes(level));
 }
@@ -74,11 +76,10 @@ function decideOnReadsFromGraph(inquiry: Inquiry): Decided | undefined {
   // A serial history satisfies every level.
   if (!areWeak) for (const level of levelsOf(inquiry).flatMap(weakerThan)) judge.verdicts.set(level, true);
   // Causality is slow with thousands of sessions, and a stronger level may then be quicker.
-  const isSettled = judge.decide(
-    asked,
-    limitTo(firstSliceMs(transactions.steps.key.length), inquiry.remainingMs),
-  );
-  return isSettled || inquiry.remainingMs() <= 0 ? { judge, graph, lost: new Set(), assumed: [] } : undefined;
+  const sliceMs = limitTo(firstSliceMs(transactions.steps.key.length), inquiry.remainingMs);
+  const isSettled = judge.decide(asked, sliceMs);
+  const canRetryOnFullGraph = !isSettled && inquiry.remainingMs() > 0;
+  return canRetryOnFullGraph ? undefined : { judge, graph, lost: new Set(), assumed: [] };
 }
 
 /**
@@ -124,7 +125,7 @@ function decideLevels(judge: Judge, inquiry: Inquiry, reported: readonly Level[]
  * Corrects the verdicts of the levels that allow phantoms, by deciding them again on the history without phantoms.
  * Returns the transactions that lie on cycles of that history.
  */
-export function allowPhantoms(inquiry: Inquiry, { judge, assumed }: Decided): CyclicParts {
+export function redecideWithoutPhantoms(inquiry: Inquiry, { judge, assumed }: Decided): CyclicParts {
   const { transactions, scale, question } = inquiry;
   const unsatisfied = levelsOf(inquiry).filter(
     (level) => ALLOW_PHANTOMS.includes(level) && judge.verdicts.get(level) !== true,

@@ -4,7 +4,7 @@
  */
 import { Ints } from './columns.ts';
 import type { CyclicPart } from './graph/cycles.ts';
-import { kindOf, SESSION, targetOf, WR, WW, WW_UNSURE } from './graph/graph.ts';
+import { isOrder, kindOf, ONWARD, SESSION, targetOf, WR, WW, WW_UNSURE } from './graph/graph.ts';
 import type { KnownOrder } from './levels.ts';
 import { NEVER, type Transactions } from './versions/transactions.ts';
 import { ORDER, type VersionedKey, type VersionOrderProblem } from './version-orders/problem.ts';
@@ -109,7 +109,7 @@ function certainEdges(
       // For registers, ww and rw edges are left out, because the search derives them from the order that it chooses.
       if (kind === WW_UNSURE) {
         if (areLists) add(node, to, WW);
-      } else if (kind >= SESSION) {
+      } else if (isOrder(kind) || kind === ONWARD) {
         const isOrderRequired = kind === SESSION ? order !== 'none' : order === 'real-time';
         if (isOrderRequired) add(node, to, ORDER);
       } else if (kind === WR || areLists) {
@@ -155,6 +155,7 @@ function versionedKeys(
   const keys: NumberedKey[] = [];
   for (let key = 0; key < versions.keys; key++) {
     const found = versionedKey(versions, key, memberOf);
+    // One unread element of a list has its edges already. One write of a register still needs those of its readers.
     if (found.writers.length > (areLists ? 1 : 0)) keys.push({ key, versions: found });
   }
   return keys;

@@ -103,7 +103,7 @@ export async function checkLinearizable(
 ): Promise<LinearizableResult> {
   const loaded = await loadModel(options.model);
   const responses = new ResponseCheck();
-  // A user's model gives keys its own meaning.
+  // Only built-in models require a response to have the key of its request.
   const source = isBuiltIn(loaded.model) ? observeResponses(history, responses) : history;
   const { result } = await checkParts(source, loaded, options);
   if (result.valid !== true || responses.violation === undefined) return result;
@@ -173,6 +173,7 @@ async function searchHistory(
     without = [],
   } = options;
   const { model } = loaded;
+  // A wrong `init` must fail before a long history is read.
   guarded(model, 'init', undefined, () => model.init(init));
   const parts = splitIntoParts(await record(history, model), model, options);
   const settings = { algorithm, init, memoryBytes, witness, explain, explainMs, without };

@@ -163,7 +163,7 @@ export function keyResult(model: Model, part: Part, outcome: PartOutcome): KeyRe
     : withEvidence(withoutEvidence, model, part.calls, outcome);
 }
 
-function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: PartOutcome): KeyResult {
+function withEvidence(base: KeyResult, model: Model, calls: Calls, outcome: PartOutcome): KeyResult {
   const { order, stuck, core, valid, failedAt, failedAtIsExact, reason } = outcome;
   const inWords = (call: number): OperationEvidence => {
     const operation = toEvidence(model, calls, call);
@@ -174,8 +174,8 @@ function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: Part
   const reachesCulprit = stuck.some(({ call }) => invoked[call] === outcome.diagnosis?.culprit.invoked);
   const failingCalls = reachesCulprit || core.length === 0 ? stuck.map(({ call }) => call) : core;
   return {
-    ...bare,
-    explained: valid === true ? bare.completed : order.filter((call) => !calls.hasCrashed(call)).length,
+    ...base,
+    explained: valid === true ? base.completed : order.filter((call) => !calls.hasCrashed(call)).length,
     linearization: order.map((call) => invoked[call]),
     last: valid === true ? [] : order.slice(-LAST_SHOWN).map(inWords),
     stuck: stuck.map(({ call, why: whyNot }) => ({ ...inWords(call), why: whyNot })),
@@ -241,12 +241,12 @@ export function problemOf(key: KeyResult): Problem {
 function failureProblem(key: KeyResult): Problem {
   // The strongest evidence comes first, because the rest is cut off where there is little room.
   const quote = createQuoter(key.diagnosis?.labels);
-  const culprit = describeRejection(key, quote);
+  const rejection = describeRejection(key, quote);
   const evidence = [
-    ...culprit,
+    ...rejection,
     ...describeCore(key, quote),
     ...describePrefix(key),
-    ...(culprit.length === 0 ? [] : describeDeadEnd(key, quote)),
+    ...(rejection.length === 0 ? [] : describeDeadEnd(key, quote)),
   ];
   const explanation = [
     ...(evidence.length > 0 ? evidence : ['No order of the operations explains their results.']),
@@ -266,7 +266,7 @@ function diagnosisFields(diagnosis: Diagnosis, core: KeyResult['core']): Partial
   const { kind, culprit, subject, mismatch, shown, labels, missed, missedAgain } = diagnosis;
   return {
     kind,
-    // Known failures match on `namedAs`. It keeps the first kind, because shrinking may drop the later reads.
+    // Known failures match on `namedAs`. It keeps the original kind, because shrinking may drop the later reads.
     ...(missedAgain && { kind: 'lost write', namedAs: kind }),
     sentence: formatDiagnosis(`${capitalized(subject)} by process ${culprit.process}`, diagnosis),
     culprit: culprit.invoked,

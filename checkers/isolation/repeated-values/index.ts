@@ -103,6 +103,7 @@ class SourceSearch {
   #agenda: readonly Sighting[];
   #failed = new Set<Sighting>();
 
+  /** `suspect` is the transaction at which the search for a serial order got stuck. Its reads are tried first. */
   constructor(sources: Choices, inquiry: Inquiry, suspect: number | undefined) {
     const isSuspect = ({ step }: Sighting): number =>
       Number(inquiry.transactions.steps.transaction.at(step) === suspect);

@@ -142,13 +142,14 @@ class SerialSearch {
     const seen = new Set<number>();
     const order: number[] = [];
     const frames = [this.#makeFrame([], 0)];
+    // The next transaction to return, at the furthest point that the search has reached.
     let [obstacle] = frames[0].open;
     for (let round = 1; this.#triesLeft > 0 && seen.size < REMEMBERED_MAX; round++) {
       this.#triesLeft--;
       const { open, next, candidates } = frames[order.length];
       // The crashed transactions that are left had no effect.
       if (open.length === 0) return undefined;
-      if (returned.at(open[0]) > returned.at(obstacle)) [obstacle] = open;
+      if (returned.at(open[0]) > returned.at(obstacle)) obstacle = open[0];
       if (round % TRIES_PER_CLOCK_CHECK === 0 && remainingMs() <= 0) break;
       const candidate = candidates.next().value;
       if (candidate === undefined) {
@@ -157,21 +158,20 @@ class SerialSearch {
         frames.pop();
         store.undo(last);
         this.#isPlaced[last] = 0;
-      } else if (!this.#mustWait(candidate, open) && store.run(candidate)) {
-        if (seen.has(store.hash)) {
-          store.undo(candidate);
-          continue;
-        }
-        seen.add(store.hash);
-        order.push(candidate);
-        this.#isPlaced[candidate] = 1;
-        frames.push(
-          this.#makeFrame(
-            open.filter((other) => other !== candidate),
-            next,
-          ),
-        );
+        continue;
       }
+      if (this.#mustWait(candidate, open)) continue;
+      const hasRun = store.run(candidate);
+      if (!hasRun) continue;
+      if (seen.has(store.hash)) {
+        store.undo(candidate);
+        continue;
+      }
+      seen.add(store.hash);
+      order.push(candidate);
+      this.#isPlaced[candidate] = 1;
+      const stillOpen = open.filter((other) => other !== candidate);
+      frames.push(this.#makeFrame(stillOpen, next));
     }
     return obstacle;
   }

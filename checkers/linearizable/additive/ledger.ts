@@ -48,7 +48,7 @@ class LedgerReader {
   readonly #machine: StateMachine;
   readonly #scale: number;
   readonly #fieldIndices: ReadonlyMap<string, number>;
-  /** With larger amounts, the sum of all calls might be rounded. The divisor has a margin for a few reads. */
+  /** With larger amounts, the sum of all calls might be rounded. */
   readonly #amountMax: number;
   readonly #interned = new Map<string, Amounts>();
   #floor = Infinity;

@@ -10,7 +10,7 @@ import type { Calls } from '../calls.ts';
 import type { Decider } from '../decide.ts';
 import { diagnose, type Diagnosis } from './diagnose.ts';
 import { type FailingPrefix, prefixUpTo, shortestFailingPrefix } from './failing-prefix.ts';
-import { afterOrder, longestOrder, type LongestOrder } from './longest-order.ts';
+import { extendOrder, longestOrder, type LongestOrder } from './longest-order.ts';
 import { type Core, Minimizer } from './minimize.ts';
 import type { Algorithm, Search, SearchLimits } from '../search.ts';
 import { type Found, Trials } from './trials.ts';
@@ -69,13 +69,15 @@ export class Explainer {
       this.#prefixUpTo(prefix.last),
       prefixTrials.stepsLeft + CORE_SHARE * steps,
     );
-    const core = this.#findCore(prefix, selections);
+    const minimized = this.#findCore(prefix, selections);
     const isLastCallInvolved =
       prefix.isExact || prefix.contradictions.some(({ conflict }) => conflict.includes(prefix.last));
-    if (!isLastCallInvolved && core.core.length === 0) {
+    if (!isLastCallInvolved && minimized.core.length === 0) {
       // The call that ends the prefix may be unrelated to the failure. All that is known is how far the search got.
       const reached =
-        whole.kind === 'search' ? afterOrder(this.#calls, this.#decider.machine, whole.search.longest()) : {};
+        whole.kind === 'search'
+          ? extendOrder(this.#calls, this.#decider.machine, whole.search.longest())
+          : {};
       return { ...NOTHING_EXPLAINED, ...reached, failedAt: prefix.last };
     }
     const longest = longestOrder(this.#calls, this.#decider, prefix, {
@@ -85,7 +87,7 @@ export class Explainer {
     const { returned } = this.#calls.columns;
     // If the prefix is not the shortest, the core may end before it.
     const culprit =
-      core.core
+      minimized.core
         .filter((call) => !this.#calls.hasCrashed(call))
         .sort((a, b) => returned[a] - returned[b])
         .at(-1) ?? prefix.last;
@@ -93,8 +95,8 @@ export class Explainer {
     const order = longest.stuck.some(({ call }) => call === culprit) ? longest.order : undefined;
     return {
       ...longest,
-      diagnosis: diagnose(this.#calls, this.#decider.machine, { culprit, ...core, order }),
-      ...core,
+      diagnosis: diagnose(this.#calls, this.#decider.machine, { culprit, ...minimized, order }),
+      ...minimized,
       failedAt: prefix.last,
       failedAtIsExact: prefix.isExact,
     };
@@ -104,7 +106,7 @@ export class Explainer {
   partialProgress(search: Search): Explanation {
     return {
       ...NOTHING_EXPLAINED,
-      ...afterOrder(this.#calls, this.#decider.machine, search.longest()),
+      ...extendOrder(this.#calls, this.#decider.machine, search.longest()),
       stuck: [],
     };
   }

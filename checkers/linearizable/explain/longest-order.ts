@@ -48,7 +48,7 @@ export function longestOrder(
   const candidates = recorded === undefined ? [] : [recorded];
   if (recorded !== undefined && isCheap) candidates.push(recorded.filter(isRelevant));
   const legal = candidates.find(isLegal);
-  if (legal !== undefined) return afterOrder(calls, machine, legal);
+  if (legal !== undefined) return extendOrder(calls, machine, legal);
   // Search the calls that began before `end`. Those that were still open there count as crashed.
   const picked = Array.from(calls.columns.invoked.keys()).filter(isRelevant);
   const before = calls.pick(picked);
@@ -60,7 +60,7 @@ export function longestOrder(
   const { order } = complete.isComplete
     ? complete
     : search(before, machine, new Set<Reduction>(['look-ahead']), limits);
-  return afterOrder(
+  return extendOrder(
     calls,
     machine,
     order.map((place) => picked[place]),
@@ -105,17 +105,17 @@ function createRelevanceTest(calls: Calls, machine: StateMachine, end: number): 
  * Appends to an order all calls that can follow it without changing the state. Also returns the final state and the
  * calls that cannot follow.
  */
-export function afterOrder(calls: Calls, machine: StateMachine, found: readonly number[]): LongestOrder {
+export function extendOrder(calls: Calls, machine: StateMachine, found: readonly number[]): LongestOrder {
   const classes = machine.classesOf(calls);
   const step = (from: number, call: number): number => machine.step(from, classes[call]);
   const state = stateAfter(calls, machine, found);
   if (state === ILLEGAL) return { order: found, state: '', stuck: [] };
   const order = new Set(found);
   let next = nextCalls(calls, order);
-  for (let idle = next.find((call) => step(state, call) === state); idle !== undefined;) {
+  const findIdle = (): number | undefined => next.find((call) => step(state, call) === state);
+  for (let idle = findIdle(); idle !== undefined; idle = findIdle()) {
     order.add(idle);
     next = nextCalls(calls, order);
-    idle = next.find((call) => step(state, call) === state);
   }
   const forbidden = next.filter((call) => step(state, call) === ILLEGAL);
   const result = forbidden.length > 0 ? calls.operation(forbidden[0]).result : undefined;

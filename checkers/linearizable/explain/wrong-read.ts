@@ -14,7 +14,7 @@ import { asAddition, asDecimal, brokenBound, explainSum, tallyOf } from '../../c
 import { counter } from '../../models/counter.ts';
 import type { KeyResult } from '../result.ts';
 import type { StartedModel } from '../split.ts';
-import { elementsOf, READS } from './diagnose.ts';
+import { elementsOf, READS } from './failure.ts';
 import { insertExcerpt, showElements } from '../../common/excerpt.ts';
 
 const WRITES = ['write', 'put', 'append', 'add', 'cas'];

@@ -86,7 +86,7 @@ interface CrashUse {
   readonly exact: number;
 }
 
-/** The cost of using more calls of a class than there are. Other uses cost 1, so any legal order is cheaper. */
+/** The cost of using more calls of a class than there are. Other uses cost 1, so a search prefers legal orders. */
 const OVERDRAFT_COST = 1000;
 
 /** Counts the uses of scarce classes exactly, and all others together. */

@@ -116,8 +116,8 @@ export class SightingsByElement {
   constructor({ elements, sightings }: Pick<Contents, 'elements' | 'sightings'>) {
     this.#starts = new Int32Array(sightings.length === 0 ? 0 : elements.length + 2);
     this.#sightings = new Int32Array(sightings.length);
-    // A counting sort. Element e is counted at index e + 2, so that ABSENT (-1) fits. After the prefix sums, index e +
-    // 1 has the start of e. Filling advances it to the end of e, so that index e has the start of e at last.
+    // A counting sort. Element e is counted at index e + 2, so that ABSENT (-1) fits. After the prefix sums, the
+    // start of e is at index e + 1. Filling advances it to the end of e, which is the start of the next element.
     for (const element of sightings.element) this.#starts[element + 2]++;
     for (let place = 1; place < this.#starts.length; place++) this.#starts[place] += this.#starts[place - 1];
     for (let sighting = 0; sighting < sightings.length; sighting++) {
