@@ -11,7 +11,9 @@ import { ROOT } from '../support/e2e/cli.ts';
 const FEATURE = /\/races\//;
 
 const TABLES = [
+  'harness/base/limits.ts',
   'harness/cli/commands.ts',
+  'harness/cli/common/exit-help.ts',
   'harness/history/external/races.ts',
   'harness/history/external/run-traits.ts',
   'harness/plan/options.ts',
