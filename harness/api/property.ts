@@ -147,7 +147,6 @@ class ClusterRuns {
     );
   }
 
-  /** Throws the failure of the run, if any. */
   async #run(scenario: Scenario): Promise<void> {
     const outcome = await this.#evaluate(scenario);
     const { valid, failure } = outcome;

@@ -71,7 +71,6 @@ export function prepareVerification(reference: string | URL, options: VerifyOpti
   return { source: { config, home: process.cwd(), place }, store: out, jobs, check, signal };
 }
 
-/** Runs the entries of the verification, or only some of them. */
 export function assertPasses(
   verification: Verification,
   simulators: Simulators,

@@ -75,7 +75,6 @@ export function testCommand(): Command {
     });
 }
 
-/** Runs the test once for each seed, and sets the exit code. */
 export async function runAndPrint(test: PlannedTest, options: TestOptions): Promise<void> {
   const { json = false, verbose, shrink } = options;
   const { runsMin = 1 } = test;

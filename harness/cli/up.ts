@@ -34,8 +34,8 @@ async function up(reference: string, options: UpOptions): Promise<void> {
   const { target, directory } = plan;
   await withWatch({}, async (watch) => {
     await withOwnCluster(plan, watch, async (cluster) => {
-      const all = [...cluster.nodes, ...cluster.spares];
-      process.stdout.write(all.map((node) => `${node} ${cluster.endpoint(node)}\n`).join(''));
+      const nodes = [...cluster.nodes, ...cluster.spares];
+      process.stdout.write(nodes.map((node) => `${node} ${cluster.endpoint(node)}\n`).join(''));
       const hint =
         target.system === undefined ? `; curl ${cluster.endpoint('n1')} lists the requests of n1` : '';
       watch.observer.phase(`${target.name} is up until Ctrl-C${hint}`);

@@ -6,6 +6,6 @@ import { html } from './html-report.ts';
 export * from '../../reports/index.ts';
 
 /** The built-in report formats, in the order in which `splitbrain list` shows them. */
-export const reporters: readonly Reporter[] = registered.map((each) =>
-  each.name === html.name ? html : each,
+export const reporters: readonly Reporter[] = registered.map((reporter) =>
+  reporter.name === html.name ? html : reporter,
 );

@@ -27,7 +27,6 @@ import { VM, isSimulator } from '../base/simulators.ts';
 import { findVmObstacle, listMissingPackages } from '../external/vm/requirements.ts';
 import { providePackages } from '../external/vm/images/system.ts';
 
-/** Something that a test needs on this machine. */
 interface Need {
   readonly name: string;
   readonly findObstacle: () => Obstacle | undefined;

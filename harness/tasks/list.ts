@@ -27,7 +27,7 @@ export async function listSections(): Promise<Section[]> {
   );
   // Some workloads need the client of one target, so only that target lists them.
   const workloads = Map.groupBy(
-    [stock, ...targets].flatMap((each) => each.workloads),
+    [stock, ...targets].flatMap((source) => source.workloads),
     ({ name }) => name,
   );
   const faults = registry.faults.map(({ name, summary, kinds }) => ({

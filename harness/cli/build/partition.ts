@@ -12,7 +12,6 @@ export interface Chunk {
   readonly modules: string[];
 }
 
-/** The given modules, and all that they import. */
 export function listReachable(graph: Graph, starts: readonly string[]): Set<string> {
   const reached = new Set(starts);
   // The loop also visits what it adds.

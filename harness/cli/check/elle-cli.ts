@@ -31,6 +31,6 @@ export function translateElleModel(
   if (name === LIST_APPEND && isIsolation) return {};
   // Our model of a bank cannot run without the first balances.
   if (name === 'bank' && !hasInit) return { checker: 'bank' };
-  const known = [model, name].find((each) => Object.hasOwn(MEANINGS, each));
+  const known = [model, name].find((candidate) => Object.hasOwn(MEANINGS, candidate));
   return known === undefined ? { model: name } : MEANINGS[known];
 }

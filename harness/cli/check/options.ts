@@ -153,10 +153,10 @@ function parseLevels(text: string): readonly Level[] {
         `--consistency: ${name} is not an isolation level, so it cannot be part of a list; check it separately`,
       );
     }
-    const all = [...consistencies, ...isolationLevels];
-    const hint = didYouMean(name, all);
+    const validNames = [...consistencies, ...isolationLevels];
+    const hint = didYouMean(name, validNames);
     throw new UsageError(
-      `--consistency: unknown model or level "${name}"${hint}; expected one of ${all.join(', ')}`,
+      `--consistency: unknown model or level "${name}"${hint}; expected one of ${validNames.join(', ')}`,
     );
   });
 }

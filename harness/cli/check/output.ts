@@ -72,7 +72,6 @@ export function formatBrief(checked: Checked): string {
   return formatRow(formatVerdict(adjective, valid), path, what, adjective);
 }
 
-/** The line for one run, when several files are checked. */
 export function formatRunBrief({ directory, valid, checks }: Rechecked): string {
   const notPassed = checks.filter((check) => check.valid !== true).map(({ checker }) => checker);
   const what = notPassed.length === 0 ? `${checks.length} checkers` : notPassed.join(', ');

@@ -79,7 +79,6 @@ export const EXIT_MEANINGS: ReadonlyMap<string, ExitMeanings> = new Map(
   }),
 );
 
-/** The codes that have a meaning, in ascending order. */
 export function listExitCodes(meanings: ExitMeanings): { code: number; meaning: string }[] {
   return Object.entries(EXIT).flatMap(([name, code]) => {
     const meaning = meanings[name as keyof typeof EXIT];

@@ -70,16 +70,11 @@ function parseProgramPath(value: string): string {
 }
 
 export function addFlags(command: Command, topologies: readonly string[]): Command {
-  const createChoice = (flags: string, text: string, names: readonly string[], fallback: string): Option =>
-    new Option(flags, text).choices(names).default(fallback);
   command
     .addOption(
-      createChoice(
-        '-w, --workload <name>',
-        'workload to run: the operations that clients send',
-        Object.keys(WORKLOADS),
-        'lin-kv',
-      ),
+      new Option('-w, --workload <name>', 'workload to run: the operations that clients send')
+        .choices(Object.keys(WORKLOADS))
+        .default('lin-kv'),
     )
     .requiredOption('--bin <file>', 'executable to run as each node', parseProgramPath)
     .option('--node-count <number>', 'number of nodes, named n0, n1, … (default: five nodes, named n1 to n5)')
@@ -105,12 +100,9 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
     .optionsGroup('Network options:')
     .option('--latency <ms>', 'mean message delay, also for services such as lin-kv', '0')
     .addOption(
-      createChoice(
-        '--latency-dist <name>',
-        'probability distribution of the message delays',
-        ['constant', 'uniform', 'exponential'],
-        'constant',
-      ),
+      new Option('--latency-dist <name>', 'probability distribution of the message delays')
+        .choices(['constant', 'uniform', 'exponential'])
+        .default('constant'),
     )
     .option('--nemesis-interval <seconds>', 'average duration of each fault, in seconds', '10')
     .optionsGroup('Workload options:')
@@ -119,12 +111,9 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
       'fraction of operations that must succeed: a number from 0 to 1, or total for all',
     )
     .addOption(
-      createChoice(
-        '--topology <name>',
-        'network topology that the broadcast workload gives the nodes',
-        topologies,
-        'grid',
-      ),
+      new Option('--topology <name>', 'network topology that the broadcast workload gives the nodes')
+        .choices(topologies)
+        .default('grid'),
     )
     .option(
       '--consistency-models <levels>',

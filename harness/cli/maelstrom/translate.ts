@@ -21,7 +21,6 @@ export interface Translation {
   /** The faults as the user named them. These must occur, while the kinds that the translation adds need not. */
   readonly namedFaults: string;
   readonly name: string;
-  /** The text of the target's module. */
   readonly module: string;
   readonly options: TestOptions;
   /** What to tell a user who gives one of the flags that have no effect on this test. */
@@ -91,21 +90,16 @@ function explainUnusedFlags(
   { latencyMs, nemesis, nodes }: { latencyMs: number; nemesis: string; nodes: number },
 ): Translation['unusedFlagNotes'] {
   const { workload } = flags;
-  const unused = Object.entries(WORKLOADS_BY_FLAG).filter(([, users]) => !users.includes(workload));
-  return {
-    ...Object.fromEntries(
-      unused.map(([flag]) => [flag, `the workload ${workload} does not use this option`]),
-    ),
-    ...(flags.nodeCount !== undefined && { nodes: 'ignored, because --node-count overrides this option' }),
-    ...(latencyMs === 0 && { latencyDist: 'this option has no effect, because the latency is 0' }),
-    ...(nemesis === 'none' && {
-      nemesisInterval: 'this option has no effect, because the test has no faults',
-    }),
-    ...(nodes === 1 &&
-      splitList(flags.nemesis ?? '').includes('partition') && {
-        nemesis: 'a cluster of one node cannot be partitioned, so no partition happens',
-      }),
-  };
+  const notes: Record<string, string> = {};
+  for (const [flag, users] of Object.entries(WORKLOADS_BY_FLAG))
+    if (!users.includes(workload)) notes[flag] = `the workload ${workload} does not use this option`;
+  if (flags.nodeCount !== undefined) notes['nodes'] = 'ignored, because --node-count overrides this option';
+  if (latencyMs === 0) notes['latencyDist'] = 'this option has no effect, because the latency is 0';
+  if (nemesis === 'none')
+    notes['nemesisInterval'] = 'this option has no effect, because the test has no faults';
+  if (nodes === 1 && splitList(flags.nemesis ?? '').includes('partition'))
+    notes['nemesis'] = 'a cluster of one node cannot be partitioned, so no partition happens';
+  return notes;
 }
 
 function splitList(text: string): string[] {

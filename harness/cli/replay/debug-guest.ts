@@ -105,16 +105,12 @@ function writeCapture(path: string, { packets }: StoppedGuest): void {
 
 async function rehearse({ stored, testbed, watch }: Replay): Promise<Reference> {
   const phase = 'replaying the whole run first, to find where to stop';
-  const work = async (): Promise<Reference> => {
+  return withProgress(phase, watch, async () => {
     const run = await simulate(stored.scenario, testbed, { signal: watch.signal });
-    const judged = await judge(
-      { ...run, plan: { ...run.plan, ...stored.requested } },
-      testbed,
-      CHECKER_LIMIT_MS,
-    );
+    const requestedPlan = { ...run.plan, ...stored.requested };
+    const judged = await judge({ ...run, plan: requestedPlan }, testbed, CHECKER_LIMIT_MS);
     return { ...run, results: { ...judged, startedMs: run.startedMs } };
-  };
-  return withProgress(phase, watch, work);
+  });
 }
 
 function compareUpToStop(

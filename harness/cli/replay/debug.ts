@@ -72,11 +72,8 @@ export async function debug(
   say('replaying the run without a debugger first, to find where to stop');
   const rehearsal = await rehearse(stored.scenario, testbed);
   const { run, timeouts } = rehearsal;
-  const judged = await judge(
-    { ...run, plan: { ...run.plan, ...stored.requested } },
-    testbed,
-    CHECKER_LIMIT_MS,
-  );
+  const requestedPlan = { ...run.plan, ...stored.requested };
+  const judged = await judge({ ...run, plan: requestedPlan }, testbed, CHECKER_LIMIT_MS);
   compareWithRecorded(stored, run, point);
   const choices =
     point === undefined ? listChoices(stored, rehearsal, judged) : [chooseTurns(point, rehearsal)];
@@ -140,7 +137,6 @@ function listChoices(stored: StoredRun, rehearsal: Rehearsal, judged: Judgement)
   return kind === INVARIANTS && problem !== undefined ? preferCulprits(choices, problem, rehearsal) : choices;
 }
 
-/** Finds and announces the stop of the first choice that has one. */
 async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbed: Testbed): Promise<Stop> {
   for (const choice of choices) {
     const stop = await withoutEventLimit(() =>

@@ -100,7 +100,7 @@ export async function replay(path: string, options: ReplayOptions, realRunsMin: 
   return EXIT.unknown;
 }
 
-/** Of a search that has failed, only the findings are repeated. */
+/** For a failed search for races, only the findings are repeated, and not the whole search. */
 function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
   const runKind = findRunKind(stored.scenario);
   const findings = selectFindings(stored, name);

@@ -143,7 +143,6 @@ function getReadValue({ invoke, completion }: Call): Json | undefined {
   return isMatch ? (invoke.value as readonly Json[])[0] : undefined;
 }
 
-/** The value that a write, put or compare-and-set stores. */
 function getWrittenValue({ invoke: { f, value } }: Call): Json | undefined {
   if (f === 'write' || f === 'put') return value;
   return f === 'cas' && Array.isArray(value) ? (value as readonly Json[])[1] : undefined;

@@ -46,7 +46,6 @@ export function findWorkload(directory: string, log = readLogHead(directory)): s
 interface RunRule {
   readonly workload: string;
   readonly rule: Rule;
-  /** Names the rule for the user. */
   readonly note: string;
   /** The share of the operations that must succeed. */
   readonly availability: number;

@@ -43,7 +43,6 @@ import { canReadTwice } from '../../history/formats/input.ts';
 interface Requested {
   /** A consistency model, or one or more isolation levels. */
   readonly consistency?: string;
-  /** Anomalies, if the user asked for these. */
   readonly anomalies?: string;
   readonly checker?: string;
   /** Maelstrom's workload, if that chose the property. */
@@ -274,15 +273,14 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
       );
     }
     const history: Operation[] = [];
-    const keepEntries = (from: CheckSource): CheckSource =>
-      options.report === undefined
-        ? from
-        : observeEntries({ ...from, readSteps: undefined }, (batch) =>
-            batch.forEach((entry) => history.push(entry)),
-          );
+    const keepBatch = (batch: History): void => batch.forEach((entry) => history.push(entry));
     const check = (from: CheckSource): ReturnType<Property['check']> => {
-      const observed = observeEntries(keepEntries(from), listener.onBatch);
-      return runProperty(property, observed, reading, listener).catch(rethrowWithNameHint);
+      // The page of `--report` needs all entries, and the fast path `readSteps` does not produce any.
+      const kept =
+        options.report === undefined ? from : observeEntries({ ...from, readSteps: undefined }, keepBatch);
+      return runProperty(property, observeEntries(kept, listener.onBatch), reading, listener).catch(
+        rethrowWithNameHint,
+      );
     };
     // The check of isolation compares responses itself, and a user's checker gives them its own meaning.
     const comparesResponses = name !== 'isolation' && name !== 'own';

@@ -161,7 +161,6 @@ export interface Property {
   ): readonly Problem[] | Promise<readonly Problem[]>;
 }
 
-/** Replaces the verdict of a check. `summary` says why. */
 export function overrule<Checked extends Judgement>(
   judgement: Checked,
   valid: Validity,

@@ -106,7 +106,6 @@ export async function interruptibly<T>(
   }
 }
 
-/** Does the work, and shows a live line of progress meanwhile. */
 export async function withProgress<T>(
   phase: string,
   { observer }: Watch,

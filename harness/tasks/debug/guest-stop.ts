@@ -17,7 +17,6 @@ import type { Point } from './points.ts';
 export interface GuestStop {
   /** The caller must close its guest. */
   readonly parts: GuestParts;
-  /** The entries up to the stop. */
   readonly history: History;
   /** The start of the test, on the world's clock. */
   readonly startedNs: number;

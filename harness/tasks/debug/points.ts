@@ -3,6 +3,7 @@ import { periodOf, buildScene, timeOf } from '../../../reports/scene.ts';
 import { UsageError } from '../../base/errors.ts';
 import { NANOS_PER_MS, NANOS_PER_SECOND, parseDuration } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
+import type { SavedStatement } from '../../history/external/statement.ts';
 import { callsAt, type Call } from '../../history/operation.ts';
 import type { Repro } from '../../repro/run/repro.ts';
 import type { Rehearsal, Turn } from './rehearsal.ts';
@@ -50,7 +51,6 @@ export function unreachedPointError(why: string): UsageError {
   return new UsageError(`--break-at: the run never reaches this point: ${why}`);
 }
 
-/** Throws a UsageError if the run never reaches the point. */
 export function chooseTurns(point: Point, rehearsal: Rehearsal): Choice {
   const { node } = point;
   const turns = rehearsal.turns.filter((turn) => node === undefined || turn.node === node);
@@ -116,24 +116,21 @@ export function chooseDefaultTurns(
 export function preferCulprits(choices: Choice[], problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { run, statements } = rehearsal;
   const calls = callsAt(problem.operations ?? [], run.history);
-  const write = statements.findLast(
-    ({ operation, line }) =>
-      line !== undefined &&
-      line.line === problem.place?.line &&
-      problem.operations?.includes(operation ?? -1),
-  );
+  const isBlamed = ({ operation, line }: SavedStatement): boolean =>
+    line !== undefined &&
+    line.line === problem.place?.line &&
+    problem.operations?.includes(operation ?? -1) === true;
+  const write = statements.findLast(isBlamed);
   const call = calls.find(({ invoke }) => invoke.index === write?.operation) ?? calls.at(-1);
   if (call === undefined) return choices;
   const turns = findHandlingTurns(call, rehearsal);
   const why = `where the problem appears (${problem.title}), at ${describeCall(call)}`;
+  // The write was sent in the request's last turn before the write's time. Without a write, no turn matches.
   const sentNs = ((write?.atMs ?? -Infinity) - run.startedMs) * NANOS_PER_MS + LOG_ROUNDING_NS;
   const sendingTurnNs = turns.findLast(({ time }) => time <= sentNs)?.time;
   const atWrite = { turns: turns.filter(({ time }) => time === sendingTurnNs), why, line: write?.line?.line };
-  const deciding = choices.filter(
-    (choice) =>
-      choice.isDeciding &&
-      calls.some((culprit) => findHandlingTurns(culprit, rehearsal).includes(choice.turns[0])),
-  );
+  const culpritTurns = new Set(calls.flatMap((culprit) => findHandlingTurns(culprit, rehearsal)));
+  const deciding = choices.filter((choice) => choice.isDeciding && culpritTurns.has(choice.turns[0]));
   return [...deciding, atWrite, { turns, why }, ...choices].filter((choice) => choice.turns.length > 0);
 }
 

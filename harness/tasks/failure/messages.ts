@@ -43,7 +43,6 @@ export function formatShrinkProgress(
 
 export interface ShrinkDetails {
   readonly failure: Failure;
-  /** The `repro.json`. */
   readonly file: string;
   readonly tookMs: number;
   /** Absent: the simulator. */

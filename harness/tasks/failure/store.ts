@@ -89,13 +89,10 @@ export function storeSimulated(
     const run = destination.run ?? createRun(destination.store, testbed.target.name, scenario.seed);
     const { directory } = run;
     try {
-      if (!killsProcess)
-        return await writeRun(scenario, testbed, {
-          ...destination,
-          run,
-          reporters,
-          signal: delayAbort(watch.signal),
-        });
+      if (!killsProcess) {
+        const signal = delayAbort(watch.signal);
+        return await writeRun(scenario, testbed, { ...destination, run, reporters, signal });
+      }
       const written = { ...destination, run, checkLimitMs: POOL_CHECK_MS };
       const failure = (await evaluator?.evaluate(scenario, { written }))?.failure;
       if (failure !== undefined && isFatal(failure.kind)) noteFacts(directory, { fatal: failure });

@@ -88,9 +88,10 @@ function pointToService(service: string, name: string, part: Part | undefined): 
 }
 
 /** Undefined for an optional variable that names neither an address nor a secret. */
-function setOtherVariable(variable: Parsed, all: readonly Parsed[]): Setting | undefined {
+function setOtherVariable(variable: Parsed, variables: readonly Parsed[]): Setting | undefined {
   const { name, value, words, part, isOptional } = variable;
-  if (isAddress(variable) || part === 'port') return setOwnAddress(variable) ?? redirectToMock(variable, all);
+  if (isAddress(variable) || part === 'port')
+    return setOwnAddress(variable) ?? redirectToMock(variable, variables);
   // `API_TOKEN` holds a secret. `TOKEN_TTL` and the plural `MAX_TOKENS` only mention secrets.
   const isPlural = /(?<!S)S$/.test(words);
   const lastWord = words.replace(/.*_/, '');
@@ -113,8 +114,8 @@ function setOwnAddress({ name, part, group, scheme = 'http' }: Parsed): Setting 
   return OWN_SERVER_PREFIX.test(group) ? { name, code, reads: [code] } : undefined;
 }
 
-function redirectToMock({ name, part, group, scheme = '' }: Parsed, all: readonly Parsed[]): Setting {
-  if (part === 'port' && !all.some((other) => other.group === group && isAddress(other)))
+function redirectToMock({ name, part, group, scheme = '' }: Parsed, variables: readonly Parsed[]): Setting {
+  if (part === 'port' && !variables.some((other) => other.group === group && isAddress(other)))
     return { name, code: '0', todo: 'instances cannot share a port; 0 lets each pick a free one' };
   const protocol = KNOWN_SCHEME.exec(scheme)?.[0];
   if (protocol === undefined) return pointToService(MOCK, name, part);

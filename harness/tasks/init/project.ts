@@ -32,7 +32,6 @@ export interface Pipeline {
 /** The commands that a CI job runs in the project, between the installation and the suite. */
 export type Preparation = readonly string[];
 
-/** Where a pipeline finds the project. */
 export interface ProjectLocation {
   /** The relative path from the project to the top of the repository. */
   readonly top: string;

@@ -1,7 +1,6 @@
 /** The files of `init --template app`: a shop on PostgreSQL with two bugs, which docs/tutorial-app.md fixes. */
 import type { Template } from './project.ts';
 
-/** The packages that the files import, beside splitbrain. */
 export const SHOP_PACKAGES = ['pg', '@types/pg', 'fast-check'];
 
 export const listShopTests = (target: string): string[] => [

@@ -21,7 +21,7 @@ import { findRunTraits } from '../../history/external/run-traits.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { JournalRun } from '../../suite/attempts.ts';
 import type { GateFinding } from '../../suite/gate.ts';
-import type { RunLine } from '../../suite/journal.ts';
+import type { Journal, RunLine } from '../../suite/journal.ts';
 import type { Judgement } from '../../suite/judge.ts';
 
 /** Reads a directory that a journal names. Undefined if it is gone. */
@@ -38,12 +38,7 @@ export function listJournalRuns({ gate, joined, runsOfFindings }: Judgement, fin
   const findings = new Map<RunLine, GateFinding[]>();
   for (const [index, lines] of runsOfFindings.entries())
     for (const line of lines) findings.getOrInsert(line, []).push(gate.findings[index]);
-  // A search stores a failure after it has written the line of its run, so the directory is in a later line.
-  const keptDirectories = new Map<string, string>();
-  for (const { header, lines } of joined.own)
-    for (const line of lines)
-      if (line.line === 'kept')
-        keptDirectories.set(`${header.id} ${line.entry} ${line.seed}`, line.directory);
+  const keptDirectories = findKeptDirectories(joined.own);
   const find = (directory: string | undefined): ListedRun | undefined =>
     directory === undefined ? undefined : findRun(directory);
   const rows = new Map<RunLine, ListedRun>();
@@ -51,10 +46,9 @@ export function listJournalRuns({ gate, joined, runsOfFindings }: Judgement, fin
     const runFindings = findings.get(run) ?? [];
     const directory = run.directory ?? keptDirectories.get(`${header.id} ${run.entry} ${run.seed}`);
     const stored = find(directory);
-    const example = find(
-      runFindings.find(({ seed, report }) => seed === run.seed && report !== undefined)?.directory,
-    );
-    const linked = [stored, example].find(hasPlan) ?? stored;
+    // If the run itself has no full directory, its row links to the rerun that a finding has stored for its seed.
+    const withRerun = runFindings.find(({ seed, report }) => seed === run.seed && report !== undefined);
+    const linked = [stored, find(withRerun?.directory)].find(hasPlan) ?? stored;
     const repro = stored?.report === RUN_FILES.repro ? directory : undefined;
     const needsCommand = run.valid !== true && stored?.report !== html.file;
     rows.set(run, {
@@ -73,6 +67,15 @@ export function listJournalRuns({ gate, joined, runsOfFindings }: Judgement, fin
       return { first: runs[0], example: hasPlan(stored) ? { ...row, ...pickLocation(stored) } : row };
     }),
   };
+}
+
+/** A search stores a failure after it has written the line of its run, so the directory is in a later line. */
+function findKeptDirectories(journals: readonly Journal[]): Map<string, string> {
+  const directories = new Map<string, string>();
+  for (const { header, lines } of journals)
+    for (const line of lines)
+      if (line.line === 'kept') directories.set(`${header.id} ${line.entry} ${line.seed}`, line.directory);
+  return directories;
 }
 
 /** False for a directory that has only a repro, or cannot be read. */
@@ -94,12 +97,12 @@ function describeRun(
   const { name, targetName, variant, mistake, runtime } = entry;
   const { families, planned = families, trouble, seed } = run;
   const state = toState(run.valid);
-  const storedWithSameVerdict = hasPlan(stored) && stored.state === state ? stored : undefined;
+  // A stored run describes the journal's run only if both have the same verdict.
+  const matching = hasPlan(stored) && stored.state === state ? stored : undefined;
   // A journal lists planned faults only for simulated runs without a verdict. For other runs, the confirmed faults
   // stand in for them.
-  const hadNoFaults =
-    planned.length === 0 && trouble === undefined && storedWithSameVerdict?.families.length !== 0;
-  const sentence = storedWithSameVerdict?.sentence ?? run.sentence ?? `A run of ${name} passed.`;
+  const hadNoFaults = planned.length === 0 && trouble === undefined && matching?.families.length !== 0;
+  const sentence = matching?.sentence ?? run.sentence ?? `A run of ${name} passed.`;
   // The run's sentence describes its first failure, which may not be among the findings of this row.
   const isFirstListed =
     findings.length === 0 || findings.some(({ failure }) => failure === run.failures?.[0]);
@@ -110,7 +113,7 @@ function describeRun(
     mistake,
     state,
     sentence: isFirstListed ? sentence : describeFailure({ ...run, sentence }, findings[0].failure),
-    isSentenceShrunk: storedWithSameVerdict?.isSentenceShrunk,
+    isSentenceShrunk: matching?.isSentenceShrunk,
     started: stored?.started ?? header.started,
     families: hadNoFaults ? [NO_FAULTS] : families,
     seed,

@@ -55,10 +55,8 @@ export function didHarnessFail({ runs, unjudged, interrupted }: Exploration): bo
 async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const { flags, testbed, coverage, required = [], shard, realRuns } = context;
   // Not awaited yet, so that the source is scanned while the search runs.
-  const declaredAssertions =
-    coverage?.program.assertions ?? listSourceAssertions(testbed.target, flags.variant);
-  const journal =
-    flags.shard === undefined ? undefined : openSearchJournal(context, await declaredAssertions);
+  const declared = coverage?.program.assertions ?? listSourceAssertions(testbed.target, flags.variant);
+  const journal = flags.shard === undefined ? undefined : openSearchJournal(context, await declared);
   const tally = new CoverageTally();
   const pairs = new PairTally(context.space, context.strategy);
   const checklist = new Checklist(context.requirements);
@@ -75,36 +73,39 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   });
   // A kept cluster would take CPU time and fixed ports from shrinking.
   await realRuns?.close();
-  const allNotes = [...notes.notes, ...(realRuns?.clusters.notes ?? [])];
-  const assertions = tally.countAssertions(await declaredAssertions, required);
+  const assertions = tally.countAssertions(await declared, required);
   // Shards meet the requirements together, so `merge` checks them.
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
   const neverTrue = shard.count === 1 ? listUnmetAssertions(assertions, required) : [];
   const verdict = judgeSearch(exploration);
   const unknownReason = realRuns?.clusters.unknownReason;
   const lacksEvidence = neverTrue.length > 0 || missing.length > 0 || unknownReason !== undefined;
-  const leftOut = realRuns ? [] : explainLeftOut(context);
-  const leftOutFaults = listLeftOut(context).map(([, name]) => name);
-  const real = realRuns && describeReach(context, pairs, missing);
+  const missingAdvice = 'raise --budget or --runs, or change --nemesis';
   const reportWithoutPage = {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
-    ...defined({ real, doubt: unknownReason }),
-    ...(missing.length > 0 && {
-      missing: describeMissing(missing, 'raise --budget or --runs, or change --nemesis'),
+    ...defined({
+      real: realRuns && describeReach(context, pairs, missing),
+      doubt: unknownReason,
+      missing: missing.length === 0 ? undefined : describeMissing(missing, missingAdvice),
+      pairs: pairs.coverage,
+      leftOut: realRuns ? undefined : unlessEmpty(explainLeftOut(context)),
+      leftOutFaults: unlessEmpty(listLeftOut(context).map(([, name]) => name)),
+      notes: unlessEmpty([...notes.notes, ...(realRuns?.clusters.notes ?? [])]),
+      assertions,
+      unmet: unlessEmpty(neverTrue),
+      coverage: coverage && writeCoverage(tally.countCoverage(coverage.program.files), coverage.file),
     }),
-    pairs: pairs.coverage,
-    ...(leftOut.length > 0 && { leftOut }),
-    ...(leftOutFaults.length > 0 && { leftOutFaults }),
-    ...(allNotes.length > 0 && { notes: allNotes }),
-    assertions,
-    ...(neverTrue.length > 0 && { unmet: neverTrue }),
-    ...(coverage && { coverage: writeCoverage(tally.countCoverage(coverage.program.files), coverage.file) }),
     ...(await followUpSearch(exploration, triage, context)),
     ...(await storeUnknownRun(exploration, context)),
   };
   const report = addFindingsPage(reportWithoutPage, context);
   journal?.close(report);
   return { report, harnessFailed: didHarnessFail(exploration) };
+}
+
+/** The JSON report omits empty lists. */
+function unlessEmpty<List extends readonly unknown[]>(list: List): List | undefined {
+  return list.length === 0 ? undefined : list;
 }
 
 function createTriage({ testbed, budgetMs, jobs, watch, flags, realRuns }: SearchContext): Triage {

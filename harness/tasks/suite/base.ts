@@ -50,7 +50,6 @@ interface BaseRequest {
   readonly base: BaseSettings;
   readonly inBase: InBase;
   readonly scratch: string;
-  /** The store of the failed runs. */
   readonly store: string;
   readonly jobs: number;
   readonly signal: AbortSignal;

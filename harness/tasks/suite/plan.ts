@@ -105,8 +105,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   const seeds = chooseSeed(selection.seed ?? findSharedSeed(source), settings, revision, candidates);
   const { keepGoing = false } = settings;
   // In a search that keeps going, a run depends on the findings before it, so its seed alone does not repeat it.
-  const only =
-    keepGoing && selection.only ? new Map([...selection.only].map(([name]) => [name, []])) : selection.only;
+  const only = keepGoing && selection.only ? withAllSeeds(selection.only) : selection.only;
   const chosen = await selectEntries(candidates, { ...selection, only }, seeds.seed);
   if (chosen.length === 0) throw new UsageError(explainEmptySelection(candidates, profile));
   const work = chosen.map(({ entry }) => estimateWork(entry, durations));
@@ -116,6 +115,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     name: entry.about.name,
     kind: entry.about.kind,
     share: shares[index],
+    // For runs that must stay together, the cost is their total, and not the time of one run.
     runMs: work[index].together === undefined ? work[index].costMs : entry.runMs,
     isExclusive: isExclusive(entry),
   }));
@@ -146,6 +146,10 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
       entries: entries.map(({ about, share }) => ({ ...about, share: share.count })),
     },
   };
+}
+
+function withAllSeeds(only: NonNullable<Selection['only']>): Selection['only'] {
+  return new Map([...only.keys()].map((name) => [name, []]));
 }
 
 function listRegressions(source: SuiteSource): Candidate[] {

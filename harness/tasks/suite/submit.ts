@@ -22,7 +22,6 @@ import { type WrittenVerdict, clearVerdict } from './verdict.ts';
 import { runJob } from './kubernetes/job.ts';
 import { readPodTemplate } from './kubernetes/manifest.ts';
 
-/** What the submitter does in the namespace. */
 const REQUIRED_PERMISSIONS = [
   'get pods/log',
   'create jobs.batch',
@@ -103,27 +102,17 @@ function parseJobSettings(options: SubmitOptions) {
       '--image, --shards, --pod-template, --start-timeout and --deadline need --kubernetes <context>/<namespace>. ' +
         'On other machines, use --shard <i/n>',
     );
-  const refuse = (problem: string): never => {
-    throw new UsageError(problem);
-  };
-  if (options.base)
-    refuse('--base: pods have no git history. Remove the option, or run the suite without --kubernetes');
-  if (options.lastFailed)
-    refuse('--last-failed: pods cannot read your previous results. Repeat the failures without --kubernetes');
-  if (options.shard !== undefined)
-    refuse('--shard: cannot be combined with --kubernetes. Set the number of pods with --shards');
-  if (options.list) refuse('--list: shows the plan without a cluster. Remove --kubernetes and its options');
+  refuseLocalOptions(options);
   if (image === undefined || !/^\S+$/.test(image))
-    return refuse(
+    throw new UsageError(
       '--kubernetes needs --image: an image of this project. `splitbrain init --ci kubernetes` writes its Dockerfile',
     );
-  const shards = wholeNumber(
-    '--shards',
-    options.shards ?? refuse('--kubernetes needs --shards: the number of pods'),
-    1,
-  );
+  if (options.shards === undefined) throw new UsageError('--kubernetes needs --shards: the number of pods');
+  const shards = wholeNumber('--shards', options.shards, 1);
   if (shards > LIMITS.pods.most)
-    refuse(`--shards: at most ${LIMITS.pods.most}. Give each pod more cores with --pod-template`);
+    throw new UsageError(
+      `--shards: at most ${LIMITS.pods.most}. Give each pod more cores with --pod-template`,
+    );
   if (jobs !== undefined) wholeNumber('--jobs', jobs, 1);
   return {
     kubectl: createKubectl(kubernetes),
@@ -135,6 +124,23 @@ function parseJobSettings(options: SubmitOptions) {
     startTimeoutMs: duration('--start-timeout', startTimeout),
     deadlineMs: deadline === undefined ? undefined : duration('--deadline', deadline),
   };
+}
+
+function refuseLocalOptions(options: SuiteOptions): void {
+  if (options.base)
+    throw new UsageError(
+      '--base: pods have no git history. Remove the option, or run the suite without --kubernetes',
+    );
+  if (options.lastFailed)
+    throw new UsageError(
+      '--last-failed: pods cannot read your previous results. Repeat the failures without --kubernetes',
+    );
+  if (options.shard !== undefined)
+    throw new UsageError(
+      '--shard: cannot be combined with --kubernetes. Set the number of pods with --shards',
+    );
+  if (options.list)
+    throw new UsageError('--list: shows the plan without a cluster. Remove --kubernetes and its options');
 }
 
 function listSharedFlags(options: SuiteOptions): string[] {

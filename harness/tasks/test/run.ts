@@ -93,7 +93,6 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
   return series;
 }
 
-/** Makes the run with this seed, and follows up a failure. */
 export async function runOnce(
   { testbed, runtime, requestFaults, values, createScenario, command, invocation, driver }: PlannedTest,
   seed: string,

@@ -4,6 +4,7 @@
  */
 import { UnknownFunctionError } from '../../../../checkers/models/guard.ts';
 import { didYouMean, UsageError } from '../../../base/errors.ts';
+import { defined } from '../../../base/json.ts';
 import type { LeftOut } from '../../../history/checker.ts';
 import { isUpdate } from '../../../history/formats/fields/vocabulary.ts';
 import { isClient, type Operation } from '../../../history/operation.ts';
@@ -56,11 +57,11 @@ export function parseNameOptions(
       `--ignore-results: expected updates, such as write or add, got "${nonUpdate}"; --ignore skips whole operations`,
     );
   }
-  return {
-    ...(rename.size > 0 && { rename }),
-    ...(ignore.length > 0 && { ignore }),
-    ...(ignoreResults.length > 0 && { ignoreResults }),
-  };
+  return defined({
+    rename: rename.size > 0 ? rename : undefined,
+    ignore: ignore.length > 0 ? ignore : undefined,
+    ignoreResults: ignoreResults.length > 0 ? ignoreResults : undefined,
+  });
 }
 
 /** Renames and leaves out clients' operations. Throws a UsageError if the only file lacks a function to rename. */

@@ -23,7 +23,7 @@ import {
 import { canonical, type Json } from '../../../base/json.ts';
 import { locateHistory, type HistoryFile } from '../files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
-import { Preview, type Batches, type Transform, chooseTransforms } from './transforms.ts';
+import { Preview, type Batches, type Subject, type Transform, chooseTransforms } from './transforms.ts';
 import { FailedWrites, HistoryHead, MissingValues } from '../hints.ts';
 import { LockNames, useValuesAsKeys } from './lock-names.ts';
 import { CompletedValues, RefusedCalls } from './results.ts';
@@ -132,54 +132,54 @@ function usesBuiltIn({ model, checker = '' }: SourceOptions): boolean {
   return model === undefined ? !/[./\\]/.test(checker) : Object.hasOwn(models, model);
 }
 
-function createSource(
-  path: string,
-  { file, recordedBy }: HistoryFile,
-  stream: HistoryStream,
-  options: SourceOptions,
-): CheckSource {
-  const { format } = stream;
+/** The model and the initial state: those that the user has given, or else the format's. */
+function chooseSubject({ recordedBy }: HistoryFile, format: FormatName, options: SourceOptions): Subject {
   const { checker } = options;
   // A run of Jepsen gets the same model, whichever copy of its history is read.
   const formatDefaults =
     FORMAT_DEFAULTS[format] ?? (recordedBy === 'jepsen' ? FORMAT_DEFAULTS['etcd-log'] : undefined);
   const defaults = checker === undefined ? formatDefaults : undefined;
   const model = options.model ?? defaults?.model;
-  const given = options.init === undefined ? undefined : parseValue(options.init, format);
-  const init = given === undefined && model === defaults?.model ? defaults?.init : given;
-  const subject = { model, checker, init };
+  if (options.init !== undefined) return { model, checker, init: parseValue(options.init, format) };
+  // The format's initial state fits only the format's model.
+  return { model, checker, init: model === defaults?.model ? defaults?.init : undefined };
+}
+
+function createSource(
+  path: string,
+  found: HistoryFile,
+  stream: HistoryStream,
+  options: SourceOptions,
+): CheckSource {
+  const { file, recordedBy } = found;
+  const { format } = stream;
+  const { rename, ignore, ignoreResults, key, onlyKey, fields, nilReads } = options;
+  const subject = chooseSubject(found, format, options);
+  const { model, init } = subject;
   const head = new HistoryHead({
     ...subject,
-    isInitGiven: given !== undefined,
-    isKeyGiven: options.key !== undefined,
-    areValuesWhole: options.key === 'field',
-    isNilMeaningGiven: options.nilReads !== undefined,
+    isInitGiven: options.init !== undefined,
+    isKeyGiven: key !== undefined,
+    areValuesWhole: key === 'field',
+    isNilMeaningGiven: nilReads !== undefined,
   });
-  const { onlyKey, nilReads: meaning } = options;
   const isFromJepsen = recordedBy === 'jepsen' || options.format !== undefined;
   const locks = new LockNames();
   const isBuiltIn = usesBuiltIn(options);
-  const mayGuessKeys = recordedBy !== 'splitbrain' && (options.key ?? options.fields?.key) === undefined;
-  const transforms: readonly Transform[] = [
-    new FunctionNames(options, model),
-    ...(options.key === 'value' ? [useValuesAsKeys()] : []),
-    ...(isBuiltIn && mayGuessKeys ? [locks] : []),
-    new MissingValues(),
-    ...(isBuiltIn ? [new RefusedCalls(), new CompletedValues()] : []),
-    ...chooseTransforms(subject),
-    ...(onlyKey === undefined
-      ? []
-      : [{ apply: (input: Batches) => filterByKey(path, onlyKey, format, input) }]),
-    ...chooseNilTransforms(stream, subject, { meaning, isFromJepsen }),
-    new FailedWrites(),
-    head,
-  ];
+  const mayGuessKeys = recordedBy !== 'splitbrain' && (key ?? fields?.key) === undefined;
+  // Each transform sees the output of those before it, so names and keys are settled first.
+  const transforms: Transform[] = [new FunctionNames(options, model)];
+  if (key === 'value') transforms.push(useValuesAsKeys());
+  if (isBuiltIn && mayGuessKeys) transforms.push(locks);
+  transforms.push(new MissingValues());
+  if (isBuiltIn) transforms.push(new RefusedCalls(), new CompletedValues());
+  transforms.push(...chooseTransforms(subject));
+  if (onlyKey !== undefined) transforms.push({ apply: (input) => filterByKey(path, onlyKey, format, input) });
+  transforms.push(...chooseNilTransforms(stream, subject, { meaning: nilReads, isFromJepsen }));
+  transforms.push(new FailedWrites(), head);
   const transformed = transforms.reduce<Batches>((batches, step) => step.apply(batches), stream.operations);
   const operations = new Preview(transformed);
-  const { rename, ignore, ignoreResults, key, fields } = options;
-  const changesEntries = [rename, ignore, ignoreResults, onlyKey, key, fields].some(
-    (set) => set !== undefined,
-  );
+  const changesEntries = (rename ?? ignore ?? ignoreResults ?? onlyKey ?? key ?? fields) !== undefined;
   const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
   return {
     path,

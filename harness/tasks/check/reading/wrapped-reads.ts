@@ -6,7 +6,6 @@ import { canonical, type Json } from '../../../base/json.ts';
 import type { Call } from '../../../history/operation.ts';
 import { show } from '../../../history/words.ts';
 
-/** A call, and the value that it wrote or read. */
 export interface Access {
   readonly call: Call;
   readonly value: Json;

@@ -48,7 +48,6 @@ export interface FollowOptions {
   readonly pollMs?: number | undefined;
 }
 
-/** Why no pod runs. */
 interface Obstacle {
   readonly name: string;
   readonly reason?: string | undefined;

@@ -16,7 +16,7 @@ export const FRAME_MARK = 'splitbrain-results/1 ';
 /** The largest body of a frame, before compression. */
 export const BODY_BYTES_MAX = 64 * 2 ** 20;
 
-/** A valid path segment. It cannot lead out of a directory, on any system. */
+/** A path segment that cannot lead out of its directory, on any operating system. */
 const NAME = /^(?!\.+$)[^/\\:\0]{1,255}$/;
 
 /** Whether a frame can carry this path, whose segments are joined by `/`. */

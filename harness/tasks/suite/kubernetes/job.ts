@@ -48,25 +48,18 @@ export async function runJob(job: Job, observer: TerminalObserver, signal: Abort
   markIncomplete(directory, [...losses.keys()]);
   const leftOut = attempts.reduce((sum, { receiver }) => sum + (receiver.end?.leftOut ?? 0), 0);
   const { imageMismatch } = follower;
-  const troubles = attempts.flatMap(({ state, trouble }) =>
-    trouble === undefined ? [] : `Shard ${state.shard}: ${trouble}`,
-  );
-  return {
-    problems: [
-      ...(imageMismatch === undefined ? [] : [`Wrong image: ${imageMismatch}.`]),
-      ...(stopError === undefined ? [] : [`The job was stopped early: ${stopError.message}.`]),
-      ...[...losses].map(([shard, loss]) => `Shard ${shard} is incomplete: ${loss}.`),
-      ...troubles,
-    ],
-    notes: [
-      ...follower.disruptions,
-      ...(leftOut === 0
-        ? []
-        : [
-            `The pods' logs had no room for all files of ${plural(leftOut, 'run')}. Their verdicts still count.`,
-          ]),
-    ],
-  };
+  const problems: string[] = [];
+  if (imageMismatch !== undefined) problems.push(`Wrong image: ${imageMismatch}.`);
+  if (stopError !== undefined) problems.push(`The job was stopped early: ${stopError.message}.`);
+  for (const [shard, loss] of losses) problems.push(`Shard ${shard} is incomplete: ${loss}.`);
+  for (const { state, trouble } of attempts)
+    if (trouble !== undefined) problems.push(`Shard ${state.shard}: ${trouble}`);
+  const notes = [...follower.disruptions];
+  if (leftOut > 0)
+    notes.push(
+      `The pods' logs had no room for all files of ${plural(leftOut, 'run')}. Their verdicts still count.`,
+    );
+  return { problems, notes };
 }
 
 async function submit(kubectl: Kubectl, job: JobRequest): Promise<void> {

@@ -55,7 +55,6 @@ export class Sender {
     this.#sendJournal(isBatching);
   }
 
-  /** Sends the rest, and the last frame. */
   end(code: number, trouble?: string): void {
     this.#sendJournal(false);
     const failuresFirst = [...this.#deferred].sort(([, left], [, right]) => Number(right) - Number(left));
