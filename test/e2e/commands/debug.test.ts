@@ -43,7 +43,7 @@ describe('replay --debug', () => {
     directory = written.directory;
     rehearsal = await rehearse(scenario, testbed);
     assert.deepEqual(rehearsal.run.history, written.record.history);
-    const { node, time } = rehearsal.turns.filter(({ does }) => does.includes('disk'))[2];
+    const { node, time } = rehearsal.turns.filter((turn) => turn.description.includes('disk'))[2];
     const failure = { kind: 'linearizable', summary: '' };
     const shrunk = { operations: 30, nodes: 2, faults: [], finished: true };
     const certain = { node, time };
@@ -112,7 +112,7 @@ describe('replay --debug', () => {
     for (const { invoke, completion = invoke } of calls) {
       const turn = turnAt(String(invoke.index));
       assert.equal(turnAt(String(completion.index)), turn);
-      assert.deepEqual([turn.node, turn.does], [completion.node, `handles the request "${invoke.f}"`]);
+      assert.deepEqual([turn.node, turn.description], [completion.node, `handles the request "${invoke.f}"`]);
       assert.ok(invoke.time < turn.time && turn.time < completion.time);
     }
     assert.ok(calls.length > 20);
