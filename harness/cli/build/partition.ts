@@ -3,6 +3,8 @@
  * Modules share a chunk if the same roots reach them, so no root loads a module that it does not need. esbuild's own
  * splitting can neither keep every module importable nor leave some out.
  */
+// An installation from git runs the build, perhaps on a Node that lacks `Map.prototype.getOrInsert`.
+import { getOrInsert } from '../../base/collections.ts';
 
 /** The static imports of each module. They have no cycles. */
 export type Graph = ReadonlyMap<string, readonly string[]>;
@@ -40,7 +42,7 @@ export function partition(
   // changes of folder, and modules of different levels get different chunks.
   const levels = new Map<string, number>();
   const findLevel = (module: string): number =>
-    levels.getOrInsertComputed(module, () => {
+    getOrInsert(levels, module, () => {
       const peers = (graph.get(module) ?? []).filter(
         (other) => rootsByModule.get(other) === rootsByModule.get(module),
       );
@@ -55,7 +57,7 @@ export function partition(
     const folder = findFolder(module);
     if (folder === undefined) continue;
     const key = [rootIds, folder, findLevel(module)].join();
-    chunks.getOrInsert(key, { folder, modules: [] }).modules.push(module);
+    getOrInsert(chunks, key, () => ({ folder, modules: [] })).modules.push(module);
   }
   return [...chunks.values()];
 }
