@@ -15,7 +15,6 @@ import {
 } from '../../../harness/generator/index.ts';
 import type { Workload, WorkloadOptions } from '../../../harness/run/target/workload.ts';
 import { limitKeyLife } from '../key-life.ts';
-import { numberedKeys } from '../keys.ts';
 
 /** The words that an option allows, its range, `ms` for a duration, or `any` if the caller checks it. */
 type Allowed =
@@ -74,7 +73,11 @@ export const settleMsOf = ({ settleMs = 1000 }: SettleOptions): number => settle
  */
 export function onTwoKeys(options: WorkloadOptions, operations: Generator): Generator {
   const onOneKey = limitKeyLife(OPERATIONS_PER_KEY, operations);
-  return concurrentKeys(Math.ceil(options.concurrency / 2), numberedKeys, () => onOneKey);
+  return concurrentKeys(
+    Math.ceil(options.concurrency / 2),
+    (index) => index,
+    () => onOneKey,
+  );
 }
 
 /**
