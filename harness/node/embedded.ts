@@ -87,7 +87,7 @@ interface OpenNodeOptions {
   readonly config: NodeConfig;
   readonly log: NodeLog;
   readonly faults: Pick<NodeFaults, 'clock' | 'gate' | 'handlers' | 'beforeEvent' | 'failPoint'> &
-    Partial<Pick<NodeFaults, 'moments'>>;
+    Partial<Pick<NodeFaults, 'moments' | 'isDying'>>;
   readonly assertions?: NodeAssertions;
   readonly functions?: NodeFunctions;
 }
@@ -141,9 +141,9 @@ export async function openNode(
     const running = await startProgram(program, moments?.watch(context) ?? context);
     moments?.started(running);
     clients.started(running);
-    // A cut gate means that the node has logged its death and is about to exit. A later `started` would look like a new
-    // process, whose exit has no reason (programs/silent-exit.ts).
-    if (!gate.isCut) log.info('started');
+    // After the node has logged its death, `started` would look like a new process, whose exit has no reason
+    // (programs/silent-exit.ts).
+    if (faults.isDying !== true) log.info('started');
     return stop;
   } catch (error) {
     await stop();

@@ -49,6 +49,7 @@ export class NodeFaults {
   #disk: OpenDisk | undefined;
   #state: FaultState = { revision: -1 };
   #fileVersion = '';
+  #isDying = false;
 
   /**
    * Reads the file with the fault state, if there is one. Throws an Error that names the file if it is malformed.
@@ -72,6 +73,11 @@ export class NodeFaults {
     if (this.#state.ambush?.on.includes('start') !== true) this.moments.lay(undefined);
   }
 
+  /** Whether the node has reported its death, which follows in a later turn of the event loop. */
+  get isDying(): boolean {
+    return this.#isDying || this.gate.isCut;
+  }
+
   beforeEvent(): void {
     const { busyMs = 0 } = this.#state;
     if (busyMs === 0) return;
@@ -93,11 +99,13 @@ export class NodeFaults {
     return {
       '_/trouble': (body) => this.#handleFaultState(body),
       '_/power-cut': async () => {
+        this.#isDying = true;
         this.#onFatalFault?.('power');
         await disk.cutPower(this.#random);
         return dieNow();
       },
       '_/eat': ({ limitMiB }) => {
+        this.#isDying = true;
         this.#onFatalFault?.('memory');
         return exhaustMemory(limitMiB);
       },

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { realClock } from '../../../../harness/node/clock.ts';
 import { openNode } from '../../../../harness/node/embedded.ts';
-import { DIED_AT_MOMENT } from '../../../../harness/node/fault-state.ts';
+import { DIED_AT_MOMENT, DYING_OF_FAULT } from '../../../../harness/node/fault-state.ts';
 import { NodeFaults } from '../../../../harness/node/faults.ts';
 import { createLog } from '../../../../harness/node/log.ts';
 import type { NodeLog, NodeProgram } from '../../../../harness/node/program.ts';
@@ -17,7 +18,11 @@ async function readLogOfStart(duringStart: (faults: NodeFaults, log: NodeLog) =>
   const config = { id: 'n1', seed: '1', options: {}, dataDirectory: directory.path, ...addresses };
   const lines: string[] = [];
   const log = createLog('n1', realClock, (line) => lines.push(line));
-  const faults = new NodeFaults(config, () => undefined);
+  const faults = new NodeFaults(
+    config,
+    () => undefined,
+    () => log.info(DYING_OF_FAULT),
+  );
   const program: NodeProgram = {
     start() {
       duringStart(faults, log);
@@ -41,6 +46,16 @@ describe('the start of a real node', () => {
     const log = await readLogOfStart((faults, nodeLog) => {
       faults.gate.cut();
       nodeLog.info(DIED_AT_MOMENT, { ambush: 1, moment: 'began to recover' });
+    });
+    assert.equal(silentExitLine(log, 'signal SIGKILL'), '');
+  });
+
+  it('should not hide that the node was told to run out of memory during that start', async () => {
+    const log = await readLogOfStart((faults) => {
+      // The allocations would begin in the next turn of the event loop, and end this process.
+      const { mock: immediate } = mock.method(globalThis, 'setImmediate', () => undefined);
+      faults.handlers(undefined)['_/eat']({ limitMiB: 100 });
+      immediate.restore();
     });
     assert.equal(silentExitLine(log, 'signal SIGKILL'), '');
   });
