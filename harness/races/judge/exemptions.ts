@@ -62,7 +62,7 @@ export interface RuleInputs {
   /** A request or a job has stopped halfway, so only some of its writes exist. */
   unfinished: { readonly mismatch: Mismatch; readonly hasLostReply: boolean };
   /** A request has succeeded after a lost reply and has lost no write, but its data differs in another way. */
-  recovered: { readonly mismatch: Mismatch };
+  recovered: { readonly mismatch: Mismatch; readonly expected: State };
   /** Both requests have succeeded, but the data matches a serial order in which one request is refused. */
   doubleSuccess: {
     /** Whether the requests have returned the same response, and make the same changes when they run alone. */
@@ -281,9 +281,13 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       name: 'recovery after a lost reply',
       verdict: 'pass',
       reason:
-        'A request that recovers may note its error or its retry. A further call has an effect elsewhere.',
+        'A request that recovers may note its error or its retry, but not add a call or repeat one of its rows.',
       example: 'A retry finds its own row, and sets the status `retried`.',
-      applies: ({ mismatch }) => mismatch.row.kind !== 'call',
+      applies: ({ mismatch, expected }) => {
+        const { kind } = mismatch.row;
+        const repeatsRow = kind === 'row' && isExtraRow(mismatch) && hasTable(expected, mismatch);
+        return kind !== 'call' && !repeatsRow;
+      },
     },
   ],
   doubleSuccess: [

@@ -4,6 +4,7 @@
  * was lost or created (movements.ts), and otherwise a warning.
  */
 import type { Anomaly } from '../../history/external/races.ts';
+import { hasSucceeded } from '../observation/observation.ts';
 import {
   type Mismatch,
   type State,
@@ -108,7 +109,7 @@ function reportHalves(
  * An amount must stay between its old value and its value after a success. For example, a request must not refund a
  * payment that it never took. A counter may just count the attempts, so there it is only a warning.
  */
-function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
+export function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
   const { sentenceStart, trial, expected, mismatches } = evidence;
   // An amount is a column that some statement increments or decrements.
   const amountColumns = trial.sent.flatMap(({ traits }) => traits.increments ?? []);
@@ -123,12 +124,13 @@ function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
   if (wrongAmounts.length === 0) return [];
   const amount = wrongAmounts.find((mismatch) => isAmountWrite(mismatch, evidence));
   const shown = amount ?? wrongAmounts[0];
+  const outcome = hasSucceeded(trial) ? 'reported success' : 'failed';
   return [
     {
       severity: amount === undefined ? 'warning' : 'failure',
       kind: OTHER_DATA_KIND,
       origin: shown.table,
-      sentence: `${sentenceStart} failed, but ${describeFaultEffect(shown, evidence)}`,
+      sentence: `${sentenceStart} ${outcome}, but ${describeFaultEffect(shown, evidence)}`,
       remedy: USE_ONE_TRANSACTION,
       ...showData([shown, ...wrongAmounts], expected, evidence),
     },

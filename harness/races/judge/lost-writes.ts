@@ -1,12 +1,13 @@
 /**
  * Judges a request that has reported success after a fault. A missing write is then a failure, as when the application
- * swallows the error of an INSERT. Any other difference in the data is only a warning.
+ * swallows the error of an INSERT. So is an impossible amount. Any other difference in the data is only a warning.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, findBreakpointStatement } from '../observation/observation.ts';
 import { type Mismatch, type Row, isMissingWrite, toMismatch } from '../observation/state.ts';
 import { groupReadTablesFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
+import { judgeAmounts } from './failed-request.ts';
 import { type FaultEvidence, OTHER_DATA_KIND, describeFaultEffect } from './fault-evidence.ts';
 import { findCounterparts, isCounterWrite } from './movements.ts';
 import { showData } from './show-data.ts';
@@ -19,9 +20,9 @@ const WRITE_REMEDIES: Record<Row['kind'], (table: string) => string> = {
     `Store the call to ${table} for a retry (an outbox), or let the response say that it has failed.`,
 };
 
-/** Reports a failure for each table with a lost write. If no write is lost, any other difference gets one warning. */
+/** Reports a failure for each table with a lost write, or else one anomaly for all other differences. */
 export function judgeSuccessfulRequest(evidence: FaultEvidence): Anomaly[] {
-  const { excuses, mismatches, fault } = evidence;
+  const { excuses, mismatches, fault, expected } = evidence;
   const lostByTable = groupLostWrites(evidence);
   if (lostByTable.length > 0)
     return lostByTable.map((lost, index) => {
@@ -30,8 +31,11 @@ export function judgeSuccessfulRequest(evidence: FaultEvidence): Anomaly[] {
       return reportWrongSuccess(shown, 'failure', evidence);
     });
 
+  const wrongAmounts = judgeAmounts(evidence).filter(({ severity }) => severity === 'failure');
+  if (wrongAmounts.length > 0) return wrongAmounts;
+
   const isRecovery = (mismatch: Mismatch): boolean =>
-    fault === 'lose' && excuses.tryExcuse(mismatch.table, 'recovered', { mismatch });
+    fault === 'lose' && excuses.tryExcuse(mismatch.table, 'recovered', { mismatch, expected });
   const unexcused = mismatches.filter((mismatch) => !isRecovery(mismatch));
   if (unexcused.length === 0) return [];
   const mainMismatch = unexcused.find(isMissingWrite) ?? unexcused[0];

@@ -16,6 +16,44 @@ function judgeLast(write, texts, ...trials) {
   return judge(experiment, profile).anomalies.map(name);
 }
 
+describe('a request that succeeds after a retry', () => {
+  const DEBIT = 'UPDATE account SET balance = balance - $1';
+  const RECORD = 'INSERT INTO payment VALUES (1)';
+  const paid = (value) => [balance(value), insert('payment')];
+  const judgeRetry = (fault, changes, ...sent) => {
+    const alone = () => run('pay:ok', paid(90), toStatements([DEBIT, RECORD]));
+    return judge(...prepareSingle(fault, run('pay:ok', changes, toStatements(sent)), alone)).anomalies.map(
+      name,
+    );
+  };
+
+  it('should fail if it has started over, and has left a wrong amount', () => {
+    const judgeBalance = (value) => judgeRetry('break', paid(value), DEBIT, `!${RECORD}`, DEBIT, RECORD);
+    assert.deepEqual(judgeBalance(80), ['failure: other data after an error [account]']);
+    assert.deepEqual(judgeBalance(90), []);
+  });
+
+  it('should fail if it has undone too much after a lost reply', () => {
+    const refund = 'UPDATE account SET balance = balance + $1';
+    const judgeBalance = (value) => judgeRetry('lose', paid(value), `!${DEBIT}`, refund, DEBIT, RECORD);
+    assert.deepEqual(judgeBalance(110), ['failure: other data after an error [account]']);
+    assert.deepEqual(judgeBalance(90), []);
+  });
+
+  it('should get a warning if another statement has added its row again, but none for a note of the error', () => {
+    const judgeExtraRow = (table) =>
+      judgeRetry(
+        'lose',
+        [...paid(90), insert(table)],
+        DEBIT,
+        `!${RECORD}`,
+        `INSERT INTO ${table} (id) SELECT 2`,
+      );
+    assert.deepEqual(judgeExtraRow('payment'), ['warning: other data after an error [payment]']);
+    assert.deepEqual(judgeExtraRow('error'), []);
+  });
+});
+
 describe('a request with a broken connection', () => {
   const cached = setKey('cache:*', 'cache:1', 'x', true);
   const everything = () => [balance(90), insert('payment'), cached];
