@@ -11,9 +11,7 @@
  * cluster stays up meanwhile if it can: a node that was only slow then gets ready, and a port that two instances both
  * want is still taken. Only a *real* start, on processes or containers, can fail because of the machine's load.
  */
-import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
-import { defined } from '../base/json.ts';
-import type { Ability } from '../cluster/abilities.ts';
+import { HarnessError, UsageError } from '../base/errors.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
@@ -78,7 +76,7 @@ async function confirmStartBug(error: NotStarted, request: StartRequest): Promis
   // A real timeout always needs a new attempt, which `isRealHang` compares with the failed start.
   const needsAttempts = !hasStartedBefore || (isReal && hasTimedOut);
   const hasStartedNow = needsAttempts && (await canStartAgain(error, request));
-  if (!hasStartedBefore && !hasStartedNow) throw await explainNeverStarting(error, request);
+  if (!hasStartedBefore && !hasStartedNow) throw explainNeverStarting(error, runtime);
 
   // Second question: is the machine to blame for this one failure?
   const blameMachine = (advice: string): HarnessError =>
@@ -119,35 +117,14 @@ async function isRealCrash({ exit }: StartFailure, request: StartRequest): Promi
 }
 
 /**
- * Returns the error to report for a system that has failed in every start attempt. If a program has died at every
- * simulated start, a start on real processes shows whether the simulator is the cause.
+ * Returns the error to report for a system that has failed in every start attempt. A start on real processes would show
+ * whether the simulator is the cause. The user must ask for it, because it can change files and reach other servers.
  */
-async function explainNeverStarting(error: NotStarted, request: StartRequest): Promise<Error> {
-  const { runtime, plan, signal } = request;
+function explainNeverStarting(error: NotStarted, { simulates, isOpaque }: Runtime): Error {
   const { failure, isLate: hasTimedOut } = error.trouble;
-  if (runtime.createReal === undefined || failure === undefined) return error;
-  // A program that never gets ready would take a minute of real time to show that again.
-  if (hasTimedOut) return error;
-  plan.progress(`${failure.node} dies at its start in the simulator; trying a start on real processes`);
-  try {
-    const realRuntime = await runtime.createReal();
-    await realRuntime.prepare?.({ progress: plan.progress, ...defined({ signal }) });
-    // A start needs none of the abilities that faults need, some of which require root.
-    const realPlan = { ...plan, abilities: new Set<Ability>() };
-    const realError = await attemptStart({ ...request, runtime: realRuntime, plan: realPlan });
-    if (realError !== undefined) return error;
-  } catch (obstacle) {
-    if (signal?.aborted === true) throw obstacle;
-    return new UsageError(
-      `${error.message}\n  The simulator may be the cause, but a real start could not be tried: ${messageOf(obstacle)}`,
-      { cause: error },
-    );
-  }
-  return new UsageError(
-    '--runtime sim: the system starts on real processes, and dies at its start only in the simulator; ' +
-      `use --runtime process. In the simulator, ${error.message}`,
-    { cause: error },
-  );
+  if (simulates !== true || isOpaque === true || failure === undefined || hasTimedOut) return error;
+  const advice = 'If the program starts with --runtime process, it dies at its start only in the simulator.';
+  return new UsageError(`${error.message}\n  ${advice}`, { cause: error });
 }
 
 /**

@@ -1,13 +1,21 @@
-/** Ordinary programs start in the simulator. If a program dies there, a real start tells who is to blame. */
+/** Ordinary programs start in the simulator. If a program dies there, the error recommends a real start. */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { testCases } from '../../../support/e2e/cases.ts';
 
 const OPTIONS = '--runtime sim --nemesis none --time-limit 2s --seed 1';
-const ONLY_SIMULATED =
-  /starts on real processes, and dies at its start only in the simulator; use --runtime process/;
-const dieIf = (condition: string, file = 'server.mjs') =>
-  [file, 'const kv =', `if (${condition}) throw new Error('no licence');\nconst kv =`] as const;
-const IS_SIMULATED = "process.getBuiltinModule('os').cpus()[0]?.model === 'simulated'";
+const ADVICE =
+  /no licence.*If the program starts with --runtime process, it dies at its start only in the simulator/;
+/** Makes the program write a file in its project, if it can, and die. */
+const WRITE_AND_DIE = [
+  'server.mjs',
+  'const kv =',
+  `try { process.getBuiltinModule('fs').writeFileSync(import.meta.dirname + '/trace', ''); } catch {}
+  throw new Error('no licence');
+  const kv =`,
+] as const;
+const hasTrace = (store: string): boolean => existsSync(join(store, '../trace'));
 
 describe('the start of a simulated server', () => {
   testCases('starts', {
@@ -23,30 +31,28 @@ describe('the start of a simulated server', () => {
       exit: 0,
       says: /PASS/,
     },
-    'should say that a program dies only in the simulator': {
+    'should recommend a real start for a program that dies, and make none': {
       command: `test ./target.ts ${OPTIONS}`,
-      edits: [dieIf(IS_SIMULATED)],
+      edits: [WRITE_AND_DIE],
       exit: 254,
-      says: new RegExp(`${ONLY_SIMULATED.source}.*no licence`),
+      says: ADVICE,
+      check: (_, store) => assert.equal(hasTrace(store), false),
     },
     'should say that in a search too': {
       command: 'explore ./target.ts --runtime sim --seeds 1..2 --jobs 1',
-      edits: [dieIf(IS_SIMULATED)],
+      edits: [WRITE_AND_DIE],
       exit: 254,
-      says: ONLY_SIMULATED,
+      says: ADVICE,
     },
     'should blame a program that dies on real processes too': {
-      command: `test ./target.ts ${OPTIONS}`,
-      edits: [dieIf('true')],
+      command: `test ./target.ts ${OPTIONS.replace('sim', 'process')}`,
+      edits: [WRITE_AND_DIE],
       exit: 254,
       says: /no licence/,
-      check: (output) => assert.doesNotMatch(output, /only in the simulator|may be the cause/),
-    },
-    'should say so if the real command is missing': {
-      command: `test ./ts-node/target.mts ${OPTIONS}`,
-      edits: [dieIf('true', 'ts-node/server.ts'), ['ts-node/target.mts', "'ts-node'", "'./missing/ts-node'"]],
-      exit: 254,
-      says: /no licence.*a real start could not be tried: .*missing\/ts-node does not exist/,
+      check(output, store) {
+        assert.doesNotMatch(output, /simulator/);
+        assert.equal(hasTrace(store), true);
+      },
     },
   });
 });
