@@ -14,7 +14,7 @@ const TRACE = [
   // Node.js
   /^(?:Node\.js v|\(Use `node|\^)/,
 ];
-const TELLING = /error|exception|panic|fatal/i;
+const ERROR_WORD = /error|exception|panic|fatal/i;
 /** Maelstrom's programs log each message, and many of those are harmless errors. A long one is cut before its end. */
 const LOGGED_MESSAGE = /"in_reply_to"|"type": ?"error"/;
 /** These lines end a program in Go, even if they quote a message. The last is from Maelstrom's library. */
@@ -41,27 +41,30 @@ export class CrashReader {
     return this.#linesSinceError < SURVIVED_LINES ? this.#error : undefined;
   }
 
-  /** The last line that is no part of a trace, or else the very last. Undefined if there was no output. */
+  /** The last line that is not part of a trace, or else the very last. Undefined if there was no output. */
   get lastLine(): string | undefined {
     return this.#last === '' ? this.#lastOfTrace?.trim() : this.#last;
   }
 
   read(line: string): void {
-    const before = this.#last;
-    const isAnnounced = PYTHON_TRACE.test(before) || RUST_PANIC.test(before);
-    if (isAnnounced ? /^\s/.test(line) : TRACE.some((pattern) => pattern.test(line))) {
+    const previous = this.#last;
+    // After these two headings, the next line that is not indented is the error, whatever its words.
+    const isAnnounced = PYTHON_TRACE.test(previous) || RUST_PANIC.test(previous);
+    const isTrace = isAnnounced ? /^\s/.test(line) : TRACE.some((pattern) => pattern.test(line));
+    if (isTrace) {
       this.#lastOfTrace = line;
-      const place = this.#error === before && GO_FATAL.test(before) ? GO_FRAME.exec(line)?.[1] : undefined;
-      if (place !== undefined) this.#error = `${before} (${place})`;
+      const isGoErrorWithoutPlace = this.#error === previous && GO_FATAL.test(previous);
+      const place = isGoErrorWithoutPlace ? GO_FRAME.exec(line)?.[1] : undefined;
+      if (place !== undefined) this.#error = `${previous} (${place})`;
       return;
     }
     this.#last = line;
     this.#linesSinceError++;
-    const isTelling = GO_FATAL.test(line) || (TELLING.test(line) && !LOGGED_MESSAGE.test(line));
-    if (!isAnnounced && !isTelling) return;
+    const looksLikeError = GO_FATAL.test(line) || (ERROR_WORD.test(line) && !LOGGED_MESSAGE.test(line));
+    if (!isAnnounced && !looksLikeError) return;
     const outer = line.startsWith(JAVA_CAUSE) ? this.error?.split(`; ${JAVA_CAUSE}`)[0] : undefined;
     // Summaries cut long lines, so the message comes before the place.
-    if (RUST_PANIC.test(before)) this.#error = `${line} (${before.slice(0, -1)})`;
+    if (RUST_PANIC.test(previous)) this.#error = `${line} (${previous.slice(0, -1)})`;
     else this.#error = outer === undefined ? line : `${outer}; ${line}`;
     this.#linesSinceError = 0;
   }

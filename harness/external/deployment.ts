@@ -1,5 +1,5 @@
 /**
- * The contract of a deployment: the place where the nodes of an outside system run, and the faults that reach them
+ * The contract of a deployment: the place where the nodes of an external system run, and the faults that reach them
  * there. Pods, local processes and running clusters implement it. A deployment knows nothing of the system's protocol.
  * `OutsideCluster` (cluster/) adds that, and the two together are a cluster like any other.
  */
@@ -30,6 +30,7 @@ export interface Unready {
   readonly message: string;
 }
 
+/** What a deployment may ask of the cluster that owns it. */
 export interface Site {
   /** The log of a node, or of a bystander (see `Deployment.bystanders`). */
   readonly log: (node: NodeId) => OutputLog;
@@ -54,7 +55,7 @@ export interface Deployment
       Cluster,
       'runtime' | 'notes' | 'lacks' | 'state' | 'kill' | 'pause' | 'resume' | 'collect' | 'stop'
     > {
-  /** Services that have addresses but are not nodes, so that no fault strikes them. */
+  /** Services that have addresses but are not nodes, so that no fault affects them. */
   readonly bystanders?: readonly NodeId[];
   /** The nodes or bystanders that clients talk to. Default: all nodes. */
   readonly entries?: readonly NodeId[];

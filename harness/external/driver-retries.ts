@@ -37,6 +37,7 @@ export class RetryDetector {
   /** @param isInFunction whether the sender's function has asked for the write, and not only its driver */
   noteWrite(socket: Socket, chunk: string | Uint8Array, sender: Sender, isInFunction: boolean): void {
     const { bytesRead } = socket;
+    // Forget the requests that have succeeded, and the driver's own writes that got a response: those were a handshake.
     this.#requests = this.#requests.filter((request) => {
       const isPastHandshake = request.socket === socket && (request.bytesRead ?? bytesRead) < bytesRead;
       return !request.sender.hasSucceeded && !isPastHandshake;

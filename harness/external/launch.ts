@@ -56,7 +56,7 @@ export function launchOf(service: Service, placement: Placement): Launch {
       Object.entries({ ...placement.roles }).map(([name, peers]) => [name, strictPeers(peers)]),
     ),
   };
-  const valueOf = <T>(field: keyof Launch, shape: z.ZodType<T>): T | undefined => {
+  const resolveField = <T>(field: keyof Launch, shape: z.ZodType<T>): T | undefined => {
     const given = service[field];
     if (given === undefined) return undefined;
     try {
@@ -70,9 +70,9 @@ export function launchOf(service: Service, placement: Placement): Launch {
     }
   };
   const launch = {
-    args: valueOf('args', z.array(WORD)),
-    env: valueOf('env', z.record(z.string(), WORD)) ?? {},
-    files: valueOf('files', FILES) ?? {},
+    args: resolveField('args', z.array(WORD)),
+    env: resolveField('env', z.record(z.string(), WORD)) ?? {},
+    files: resolveField('files', FILES) ?? {},
   };
   learnConfiguration(launch);
   return launch;
@@ -87,11 +87,11 @@ function strictPeers(peers: Placement['nodes']): Placement['nodes'] {
  * would dial its default address, where some other server may listen.
  */
 export function strictly(addresses: Addresses): Addresses {
-  return new Proxy(addresses, STRICT);
+  return new Proxy(addresses, STRICT_PORTS);
 }
 
 /** Shared, because each operation wraps the addresses of all nodes. */
-const STRICT: ProxyHandler<Addresses> = {
+const STRICT_PORTS: ProxyHandler<Addresses> = {
   get(known, name) {
     // `await` and JSON.stringify look for these two on any object.
     if (typeof name === 'symbol' || name in known || name === 'then' || name === 'toJSON')

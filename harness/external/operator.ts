@@ -73,7 +73,7 @@ export class SystemOperator implements Operator {
         this.#ask((access) => members[how](access, access.nodes[nodes.indexOf(member)]), at, CHANGE_MS),
       reset: async (member) => {
         await deployment.disks?.wipe?.(member);
-        await this.#advance(member, { rejoins: true });
+        await this.#reinstall(member, { rejoins: true });
       },
     };
   }
@@ -82,10 +82,10 @@ export class SystemOperator implements Operator {
   async upgrade(node: NodeId): Promise<void> {
     const hasUpgrade = findRole(this.#parts.spec.roles, node)?.spec.upgrade !== undefined;
     if (hasUpgrade && this.#stages.get(node)?.isUpgraded !== true)
-      await this.#advance(node, { isUpgraded: true });
+      await this.#reinstall(node, { isUpgraded: true });
   }
 
-  async #advance(node: NodeId, change: Partial<Stage>): Promise<void> {
+  async #reinstall(node: NodeId, change: Partial<Stage>): Promise<void> {
     const stage = { ...FIRST_STAGE, ...this.#stages.get(node), ...change };
     await this.#parts.deployment.reinstall?.(node, stage);
     this.#stages.set(node, stage);
@@ -97,18 +97,18 @@ export class SystemOperator implements Operator {
   }
 
   /** A role's functions see only its nodes. Those of a whole system see all. */
-  #ask(question: (node: Access) => unknown, node: NodeId, timeoutMs: number): Promise<unknown> {
+  #ask(userFunction: (node: Access) => unknown, node: NodeId, timeoutMs: number): Promise<unknown> {
     const { roles, protocol } = this.#parts.spec;
-    const own = protocol.maintenance === undefined ? findRole(roles, node)?.nodes : undefined;
+    const roleNodes = protocol.maintenance === undefined ? findRole(roles, node)?.nodes : undefined;
     const narrow = (access: Access): Access => ({
       ...access,
-      nodes: access.nodes.filter(({ id }) => own?.includes(id) ?? true),
+      nodes: access.nodes.filter(({ id }) => roleNodes?.includes(id) ?? true),
     });
-    return this.#parts.access.ask((access) => question(narrow(access)), node, timeoutMs);
+    return this.#parts.access.ask((access) => userFunction(narrow(access)), node, timeoutMs);
   }
 }
 
-/** A list of other names would lack every node, and so confirm any removal. */
+/** Rejects unknown names. A list of such names would contain no node, and so would seem to confirm every removal. */
 function parseMembers(listed: unknown, nodes: readonly NodeId[]): NodeId[] {
   if (Array.isArray(listed) && listed.every((name) => nodes.includes(name as NodeId)))
     return listed as NodeId[];

@@ -1,6 +1,6 @@
 /**
  * The log of a node whose program knows nothing of splitbrain's log format. Each line of its output becomes an entry
- * with a time, so that reports can show it beside operations and faults. A line such as `@splitbrain ran 5` is no
+ * with a time, so that reports can show it beside operations and faults. A line such as `@splitbrain ran 5` is not
  * output, but an event for the history. A program in any language can print those, and also assertions.
  */
 import { appendFileSync, mkdirSync } from 'node:fs';
@@ -42,10 +42,12 @@ export class OutputLog {
     ({ level, event, fields }) => this.event(level, event, fields),
     (error) => this.fail(error),
   );
+  /** Empty for a simulation in memory. */
   readonly #file: string;
   readonly #report: ((event: BackgroundEvent) => void) | undefined;
   readonly #countsErrors: (isServing?: boolean) => boolean;
-  #shown: readonly string[] = [];
+  /** The first and last lines of all output. */
+  #excerpt: readonly string[] = [];
   /** The last lines of the current incarnation. */
   #latest: readonly string[] = [];
   #crash = new CrashReader();
@@ -76,8 +78,8 @@ export class OutputLog {
 
   /** Records an event that the harness saw, such as a bad message. The level `error` fails the run. */
   event(level: LogEntry['level'], event: string, fields: JsonObject = {}): void {
-    const isEarly = level === 'error' && !this.#countsErrors();
-    this.#append([{ time: Date.now(), level: isEarly ? 'warn' : level, event, ...hideInData(fields) }]);
+    const isExcused = level === 'error' && !this.#countsErrors();
+    this.#append([{ time: Date.now(), level: isExcused ? 'warn' : level, event, ...hideInData(fields) }]);
   }
 
   started(): void {
@@ -101,9 +103,9 @@ export class OutputLog {
     const message = `${ending}: ${this.tellingLine ?? 'it printed nothing'}`;
     this.lastExit = { ending, ...defined({ message: this.tellingLine }), ...this.#startError };
     // One crash is one finding, or a user who accepts it as a known failure would have to list it twice.
-    const own = level === 'error' && this.#hasReportedError ? 'warn' : level;
-    this.event(own, 'ended', { ending, message, output: this.#latest, ...fields });
-    if (own === 'error' && this.#countsErrors()) this.#report?.({ f: EXITED, value: message });
+    const effectiveLevel = level === 'error' && this.#hasReportedError ? 'warn' : level;
+    this.event(effectiveLevel, 'ended', { ending, message, output: this.#latest, ...fields });
+    if (effectiveLevel === 'error' && this.#countsErrors()) this.#report?.({ f: EXITED, value: message });
   }
 
   /** The line that most likely explains why the program last exited. */
@@ -122,9 +124,9 @@ export class OutputLog {
       .map((line) => this.assertions.takeLine(line, since))
       .map((line) => hideText(this.#takeEvent(line)))
       .filter((line) => line !== '');
-    const all = [...this.#shown, ...lines];
+    const all = [...this.#excerpt, ...lines];
     const { first, last } = LINES_SHOWN;
-    this.#shown = all.length > first + last ? [...all.slice(0, first), '…', ...all.slice(-last)] : all;
+    this.#excerpt = all.length > first + last ? [...all.slice(0, first), '…', ...all.slice(-last)] : all;
     const short = lines.map((line) => line.slice(0, SHOWN_LENGTH_MAX));
     this.#latest = [...this.#latest, ...short].slice(-last);
     for (const line of short) this.#crash.read(line);
@@ -144,8 +146,8 @@ export class OutputLog {
     return {
       write: (chunk) => {
         const text = rest + decoder.write(chunk);
-        const whole = text.lastIndexOf('\n') + 1;
-        const end = text.length - whole > LINE_LENGTH_MAX ? text.length : whole;
+        const completeLength = text.lastIndexOf('\n') + 1;
+        const end = text.length - completeLength > LINE_LENGTH_MAX ? text.length : completeLength;
         this.output(text.slice(0, end));
         rest = text.slice(end);
       },
@@ -155,13 +157,13 @@ export class OutputLog {
 
   /** The first and last lines of the output, and the error if they lack it. For a node that does not start. */
   lastWords(): string {
-    if (this.#shown.length === 0) return 'It printed nothing.';
-    const shown = [
+    if (this.#excerpt.length === 0) return 'It printed nothing.';
+    const excerpt = [
       'It printed:',
-      ...this.#shown.map((line) => hideText(stripVTControlCharacters(line)).slice(0, SHOWN_LENGTH_MAX)),
+      ...this.#excerpt.map((line) => hideText(stripVTControlCharacters(line)).slice(0, SHOWN_LENGTH_MAX)),
     ].join('\n    ');
     const { error } = this.#crash;
-    return error === undefined || shown.includes(error) ? shown : `${shown}\n  Its error: ${error}`;
+    return error === undefined || excerpt.includes(error) ? excerpt : `${excerpt}\n  Its error: ${error}`;
   }
 
   /** Records that the harness failed to capture the output. The system under test is not to blame. */

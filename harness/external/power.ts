@@ -1,5 +1,5 @@
 /**
- * Power loss for the nodes of an outside system, as processes or in containers. In a test that needs it, each data
+ * Power loss for the nodes of an external system, as processes or in containers. In a test that needs it, each data
  * directory lies on a disk of its own (platform/process/loop-disk.ts), which the harness mounts on its machine.
  *
  * A program that acknowledges a write while its sync is still under way is exposed for a millisecond, which a cut
@@ -24,7 +24,7 @@ export const HOLD_MS = 250;
 
 type Disks = DiskFaults & Pick<Parts['disks'], 'break'>;
 
-interface Supply {
+interface PoweredDisk {
   readonly disk: LoopDisk;
   /** Cuts and other faults change the files one after another. */
   readonly serially: ReturnType<typeof oneAtATime>;
@@ -38,7 +38,7 @@ export class Power {
   readonly disks: Disks;
   readonly #inner: Disks;
   readonly #site: Pick<Site, 'kill'>;
-  readonly #supplies = new Map<NodeId, Supply>();
+  readonly #poweredDisks = new Map<NodeId, PoweredDisk>();
   readonly #fileCalls: Parts['fileCalls'] | string;
 
   /** @param fileCalls holds back syncs, or says why this machine cannot */
@@ -64,7 +64,7 @@ export class Power {
       throw new UsageError(`system.diskMiB: the power fault needs at least ${LOOP_MIB_MIN}, not ${sizeMiB}`);
     try {
       const disk = new LoopDisk(marks.privateDirectory(node, 'disk'), sizeMiB);
-      this.#supplies.set(node, { disk, serially: oneAtATime() });
+      this.#poweredDisks.set(node, { disk, serially: oneAtATime() });
       return disk.data;
     } catch (error) {
       throw new UsageError(`the power fault cannot be injected, because ${whyUnmade(error)}`, {
@@ -75,30 +75,33 @@ export class Power {
 
   /** Call when the test begins. A real machine would have written the files of its installation long ago. */
   flush(): Promise<void> {
-    return settleAll([...this.#supplies.keys()].map((node) => this.#durably(node, () => Promise.resolve())));
+    return settleAll(
+      [...this.#poweredDisks.keys()].map((node) => this.#durably(node, () => Promise.resolve())),
+    );
   }
 
   async cut(node: NodeId, isOff?: () => void): Promise<void> {
-    const supply = this.#supplies.get(node);
-    if (supply === undefined)
+    const powered = this.#poweredDisks.get(node);
+    if (powered === undefined)
       throw new UsageError(
         "The nodes were started without support for the power fault: add it to `abilities` in the test's plan.",
       );
-    await supply.serially(async () => {
-      const { disk, trouble = {} } = supply;
+    await powered.serially(async () => {
+      const { disk, trouble = {} } = powered;
       const isFull = trouble.full === true;
       let hadFiles = false;
+      // A string is the reason why the syncs could not be held, which the probe reports in place of their count.
       const hold = await this.#holdSyncs(node);
       try {
         const isLost = await disk.cut(async () => {
           await this.#site.kill(node);
           isOff?.();
           hadFiles = disk.hasFiles;
-          // The files need room to go back.
+          // Restoring the synced state of the files needs free space.
           if (isFull) await this.#inner.break?.(node, {});
         });
         const heldSyncs = typeof hold === 'string' ? hold : (await hold.met()).count;
-        supply.seen = { isLost, hadFiles, heldSyncs };
+        powered.seen = { isLost, hadFiles, heldSyncs };
       } finally {
         if (typeof hold !== 'string') await hold.end();
         if (isFull) await this.#inner.break?.(node, trouble);
@@ -108,17 +111,17 @@ export class Power {
 
   /** Answers the probe `power`, which is about the latest cut. */
   probe(node: NodeId): JsonObject {
-    return this.#supplies.get(node)?.seen ?? {};
+    return this.#poweredDisks.get(node)?.seen ?? {};
   }
 
   /** Runs work that needs the node's files, after any cut that is under way. */
   inTurn<T>(node: NodeId, work: () => Promise<T>): Promise<T> {
-    return this.#supplies.get(node)?.serially(work) ?? work();
+    return this.#poweredDisks.get(node)?.serially(work) ?? work();
   }
 
   /** Waits for the cuts that are under way, which must end before the disks are removed. */
   async idle(): Promise<void> {
-    for (const node of this.#supplies.keys()) await this.inTurn(node, () => Promise.resolve());
+    for (const node of this.#poweredDisks.keys()) await this.inTurn(node, () => Promise.resolve());
   }
 
   /** Returns the reason if the syncs cannot be held back. */
@@ -132,14 +135,14 @@ export class Power {
 
   async #break(node: NodeId, trouble: DiskTrouble): Promise<void> {
     await this.#inner.break?.(node, trouble);
-    const supply = this.#supplies.get(node);
-    if (supply !== undefined) supply.trouble = trouble;
+    const powered = this.#poweredDisks.get(node);
+    if (powered !== undefined) powered.trouble = trouble;
   }
 
   #durably<T>(node: NodeId, change: () => Promise<T>): Promise<T> {
     return this.inTurn(node, async () => {
       const result = await change();
-      await this.#supplies.get(node)?.disk.flush();
+      await this.#poweredDisks.get(node)?.disk.flush();
       return result;
     });
   }

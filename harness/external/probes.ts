@@ -14,8 +14,10 @@ export const CLOCK_CONDITIONS =
   'a `clock` function that asks the program for its time, and a program that libfaketime affects, which rules out ' +
   'Go and static binaries';
 
-const OFFSET_MS = 5000;
+const TRIAL_OFFSET_MS = 5000;
 const READINGS = 3;
+/** A node counts as silent after this multiple of the time that `ready` takes without faults. */
+const SILENCE_FACTOR = 3;
 
 export class Probes {
   readonly #cluster: Cluster;
@@ -55,7 +57,7 @@ export class Probes {
     if (deployment.isBorrowed !== true) return;
     const begun = performance.now();
     await Promise.all(nodes.map((node) => this.#readiness.whyUnready(node, ANSWER_MS)));
-    this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
+    this.#silenceMs = Math.ceil(SILENCE_FACTOR * (performance.now() - begun));
   }
 
   /** Also asks a node that should be paused or down: an answer shows that the fault had no effect. */
@@ -80,13 +82,13 @@ export class Probes {
     if (typeof leads !== 'number') return { role: leads ? 'leader' : 'follower' };
     // A role with a function of its own may be another program, with other terms.
     const group = this.#parts.spec.roles.find(({ spec }) => spec.leads === ask)?.name ?? '';
-    // Two larger numbers may be equal only because they were rounded.
+    // Only a safe integer gets a group, within which epochs are compared. Larger ones may be equal through rounding.
     return { role: 'leader', epoch: leads, ...(Number.isSafeInteger(leads) && { group }) };
   }
 
   #findFunction<Name extends 'leads' | 'clock'>(name: Name, node: NodeId): Protocol[Name] {
-    const own: Protocol = findRole(this.#parts.spec.roles, node)?.spec ?? {};
-    return own[name] ?? this.#parts.spec.protocol[name];
+    const roleSpec: Protocol = findRole(this.#parts.spec.roles, node)?.spec ?? {};
+    return roleSpec[name] ?? this.#parts.spec.protocol[name];
   }
 }
 
@@ -99,7 +101,7 @@ async function tryClock(
   node: NodeId,
   read: () => Promise<number | undefined>,
 ): Promise<void> {
-  await clocks?.skew(node, { offsetMs: OFFSET_MS });
+  await clocks?.skew(node, { offsetMs: TRIAL_OFFSET_MS });
   const readings: number[] = [];
   try {
     while (readings.length < READINGS) readings.push(Number(await time.sleep(2).then(read)));
@@ -108,9 +110,9 @@ async function tryClock(
   }
   const aheadMs = Math.round(readings[READINGS - 1] - time.wall());
   await clocks?.skew(node, {});
-  if (!(Math.abs(aheadMs - OFFSET_MS) < OFFSET_MS / 2))
+  if (!(Math.abs(aheadMs - TRIAL_OFFSET_MS) < TRIAL_OFFSET_MS / 2))
     throw new UsageError(
-      `the clock fault has no effect on the program of ${node}: its clock was set ${OFFSET_MS} ms ahead, but ` +
+      `the clock fault has no effect on the program of ${node}: its clock was set ${TRIAL_OFFSET_MS} ms ahead, but ` +
         `system.clock was ${aheadMs} ms ahead; remove clock from --nemesis`,
     );
   if (readings.every((ms) => ms % 1000 === 0))
@@ -119,9 +121,9 @@ async function tryClock(
     );
 }
 
-export function notUnderFaketime(flaw: string): UsageError {
+export function notUnderFaketime(problem: string): UsageError {
   return new UsageError(
-    `${flaw}\nFor the clock fault, the program runs under libfaketime, with which some programs hang or do not ` +
+    `${problem}\nFor the clock fault, the program runs under libfaketime, with which some programs hang or do not ` +
       'start (jemalloc, as in Redis; musl, as in Alpine). If it starts without this fault, remove clock from ' +
       '--nemesis.',
   );

@@ -43,24 +43,24 @@ export class Readiness {
     const { plan, deployment, output, usesFaketime } = this.#parts;
     const begun = performance.now();
     let waiting = nodes;
-    let told = 0;
+    let reportedAtMs = 0;
     while (!signal.aborted) {
       const reasons = await Promise.all(waiting.map((node) => this.whyUnready(node, ANSWER_MS)));
       waiting = waiting.filter((_, index) => reasons[index] !== undefined);
       if (waiting.length === 0) return undefined;
       for (const node of waiting)
-        if ((await deployment.state(node)) === 'down' && !(await this.#comesBack(node)))
+        if ((await deployment.state(node)) === 'down' && !(await this.#restartIfCovered(node)))
           return { node, isLate: false, message: await this.describeExit(node) };
       await sleep(POLL_MS);
       const waitedMs = performance.now() - begun;
-      if (waitedMs < Math.min(told + PROGRESS_MS, timeoutMs)) continue;
+      if (waitedMs < Math.min(reportedAtMs + PROGRESS_MS, timeoutMs)) continue;
       const reason = [reasons.find(Boolean), await deployment.hint?.(waiting[0])].filter(Boolean).join('; ');
       if (waitedMs >= timeoutMs) {
-        const words = deployment.isBorrowed === true ? '' : `. ${output.log(waiting[0]).lastWords()}`;
+        const nodeOutput = deployment.isBorrowed === true ? '' : `. ${output.log(waiting[0]).lastWords()}`;
         const late = `${waiting[0]} was not ready within ${timeoutMs / 1000} s (readyTimeoutMs)`;
-        return { node: waiting[0], isLate: true, message: `${late}: ${reason}${words}` };
+        return { node: waiting[0], isLate: true, message: `${late}: ${reason}${nodeOutput}` };
       }
-      told = waitedMs;
+      reportedAtMs = waitedMs;
       const how = usesFaketime ? ' under libfaketime' : '';
       // A simulated wait takes no time that a person would notice.
       if (deployment.simulation === undefined)
@@ -107,8 +107,8 @@ export class Readiness {
     return findRole(this.#parts.spec.roles, node)?.spec.runs === 'background';
   }
 
-  /** Whether this node, which is down, is restarted. During the first start, this method does that. */
-  async #comesBack(node: NodeId): Promise<boolean> {
+  /** Returns whether the supervisor covers this node, which is down. Until the supervisor watches, this restarts it. */
+  async #restartIfCovered(node: NodeId): Promise<boolean> {
     const { supervisor, deployment } = this.#parts;
     if (!supervisor.covers(node)) return false;
     if (!this.#hasStarted()) await supervisor.retryStart(node, deployment);

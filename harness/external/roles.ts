@@ -1,5 +1,5 @@
 /**
- * Roles: the groups of alike nodes in a system. A plain service has one role, an application has its instances and
+ * Roles: the groups of similar nodes in a system. A plain service has one role, an application has its instances and
  * their databases, and a compose file has one for each service. Deployments start the nodes, and the cluster
  * (cluster/) gives each the functions and the place in the start order that its role has.
  *
@@ -74,9 +74,10 @@ export function listPeers(
   const groups = roles.map(
     ({ name, nodes }) => [name, nodes.map((id, index) => ({ id, index, reach: reach(id) }))] as const,
   );
+  // The node's own role, and the node's entry in it.
   const [nodes] = groups.map(([, peers]) => peers).filter((peers) => peers.some(({ id }) => id === node));
-  const [own] = nodes.filter(({ id }) => id === node);
-  return { ...own, nodes, roles: Object.fromEntries(groups.filter(([name]) => name !== '')) };
+  const [self] = nodes.filter(({ id }) => id === node);
+  return { ...self, nodes, roles: Object.fromEntries(groups.filter(([name]) => name !== '')) };
 }
 
 /** All ports at which a node reaches its cluster. */
@@ -121,8 +122,8 @@ export function splitApplication(roles: readonly PlacedRole[]): ApplicationNodes
     services: listNodes(roles, (role) => role.protocol !== undefined),
     callers: listNodes(roles, (role) => role.protocol === undefined),
   };
-  const isOfApp = roles.some(({ spec }) => spec.runs === 'instance' || spec.runs === 'tests');
-  return isOfApp || (nodes.services.length > 0 && nodes.instances.length > 0) ? nodes : undefined;
+  const isMadeByApp = roles.some(({ spec }) => spec.runs === 'instance' || spec.runs === 'tests');
+  return isMadeByApp || (nodes.services.length > 0 && nodes.instances.length > 0) ? nodes : undefined;
 }
 
 type Startable = Readonly<Partial<Record<'command' | 'start' | 'image' | 'container' | 'protocol', unknown>>>;
@@ -134,17 +135,17 @@ export const REPLACE_TESTCONTAINER =
 /** Whether the role is a service of an application, and can run in a container beside local instances. */
 export function mayBeContainer(
   { image, container, protocol }: Startable,
-  all: readonly Startable[],
+  roles: readonly Startable[],
 ): boolean {
   return (
     (image ?? container) !== undefined &&
     protocol !== undefined &&
-    all.some((role) => role.protocol === undefined)
+    roles.some((role) => role.protocol === undefined)
   );
 }
 
-export function canRunAsProcesses(all: readonly Startable[]): boolean {
-  return all.every((role) => (role.command ?? role.start) !== undefined || mayBeContainer(role, all));
+export function canRunAsProcesses(roles: readonly Startable[]): boolean {
+  return roles.every((role) => (role.command ?? role.start) !== undefined || mayBeContainer(role, roles));
 }
 
 const NO_STATEMENTS = 'that needs app(…) with `uses`, or a role or compose service with a protocol';
@@ -161,24 +162,25 @@ export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime
   if (!hasSteps) runtime = withoutAbilities(runtime, ['steps'], NO_STEPS);
   if (application === undefined) return runtime;
   const listNodeFaults = (isRestarted: (role: PlacedRole) => boolean): string => {
-    const aims = roles
+    const targets = roles
       .filter((role) => isRestarted(role) && !isBystander(role.spec))
       .flatMap(({ name, nodes }) => (nodes.length > 1 ? `one-of-${name}` : nodes))
       .join('+');
-    return `kill:${aims},terminate:${aims},pause:one`;
+    return `kill:${targets},terminate:${targets},pause:one`;
   };
-  const ofDatabases = application.databases.length > 0 ? ',partition:one,outage' : '';
-  const others = listNodeFaults(({ spec }) => spec.protocol === undefined) + ofDatabases;
-  // Another service may be used through a port without a proxy, only by other services, or only by rare requests.
+  const databaseFaults = application.databases.length > 0 ? ',partition:one,outage' : '';
+  const otherFaults = listNodeFaults(({ spec }) => spec.protocol === undefined) + databaseFaults;
+  // A run must use each of these databases. Other services may be reached without a proxy, or only rarely.
   const services = roles.flatMap(({ name, spec: { protocol = 'bytes' } }) =>
     protocol === 'bytes' || protocol === 'http' ? [] : name,
   );
-  const nemesis = `${hasServices ? 'statements,' : ''}${hasSteps ? 'steps,' : ''}${others}`;
+  const nemesis = `${hasServices ? 'statements,' : ''}${hasSteps ? 'steps,' : ''}${otherFaults}`;
   const devices = listClientNodes(roles);
   const listDeviceFaults: Runtime['listDeviceFaults'] = (survives) => {
-    const ofNodes = listNodeFaults(({ nodes }) => survives.server || devices.includes(nodes[0]));
-    // A restart that excuses all edits of the time offline would leave nothing to check.
-    return `offline${survives.device ? '' : ':silent+reset+refused'},statements,${ofNodes},partition:one`;
+    const nodeFaults = listNodeFaults(({ nodes }) => survives.server || devices.includes(nodes[0]));
+    // If a device loses its data at a restart, leave out `offline:restart`. That fault would excuse the loss of every
+    // offline edit, and leave nothing to check.
+    return `offline${survives.device ? '' : ':silent+reset+refused'},statements,${nodeFaults},partition:one`;
   };
   return { ...runtime, services, nemesis, listDeviceFaults };
 }

@@ -25,7 +25,7 @@ import type { Deployment, Site } from './deployment.ts';
 import type { Means, Running } from './system.ts';
 
 /** Time for one of the user's functions, which may have to log in to another machine. */
-const MEANS_MS = 60_000;
+const USER_FUNCTION_MS = 60_000;
 const DIAL_MS = 1000;
 
 type Family = keyof NonNullable<Running['faults']>;
@@ -97,7 +97,7 @@ export class RunningNodes implements Deployment {
   /** The user's kill function may not work on a paused node, and the resume function may not work on a dead one. */
   async kill(node: NodeId): Promise<void> {
     await this.resume(node);
-    await this.#strike('kill', node);
+    await this.#injectAtNode('kill', node);
   }
 
   restart(node: NodeId): Promise<void> {
@@ -105,7 +105,7 @@ export class RunningNodes implements Deployment {
   }
 
   pause(node: NodeId): Promise<void> {
-    return this.#strike('pause', node);
+    return this.#injectAtNode('pause', node);
   }
 
   resume(node: NodeId): Promise<void> {
@@ -140,7 +140,7 @@ export class RunningNodes implements Deployment {
     if (logs === undefined) return;
     const { log, access } = this.#site;
     const fetch = (node: NodeId): Promise<string> =>
-      callTarget(`logs of ${node}`, () => logs(access(node, MEANS_MS)));
+      callTarget(`logs of ${node}`, () => logs(access(node, USER_FUNCTION_MS)));
     const copy = async (node: NodeId): Promise<void> => {
       const text = await fetch(node);
       log(node).output(text, Date.now(), this.#startedAt);
@@ -154,10 +154,10 @@ export class RunningNodes implements Deployment {
     throw new HarnessError(`undo these faults by hand: ${[...this.#inForce.keys()].join(', ')}`);
   }
 
-  #strike(family: 'kill' | 'pause', node: NodeId): Promise<void> {
+  #injectAtNode(family: 'kill' | 'pause', node: NodeId): Promise<void> {
     const means = this.#system.faults?.[family];
     if (means === undefined) throw new HarnessError(`running() has no faults.${family}`);
-    return this.#begin(`${family} of ${node}`, node, means, () => this.#site.access(node, MEANS_MS));
+    return this.#begin(`${family} of ${node}`, node, means, () => this.#site.access(node, USER_FUNCTION_MS));
   }
 
   /** The fault is logged and remembered first, because a `do` that fails may have done a part of its work. */
@@ -192,7 +192,7 @@ export class RunningNodes implements Deployment {
 
 async function callTarget<T>(what: string, work: () => T | Promise<T>): Promise<T> {
   try {
-    return await within(MEANS_MS, work());
+    return await within(USER_FUNCTION_MS, work());
   } catch (error) {
     throw new HarnessError(`${what} failed: ${describeThrown(error)}`, { cause: error });
   }

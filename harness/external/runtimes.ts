@@ -1,5 +1,5 @@
 /**
- * The runtimes of an outside system. The faults that a system can suffer depend on both the system and the place where
+ * The runtimes of an external system. The faults that can be injected depend on both the system and the place where
  * it runs, so each pair is a runtime of its own, with its own abilities. They keep the usual names, such as `docker`.
  */
 import type { Runtime } from '../cluster/cluster.ts';
@@ -64,10 +64,10 @@ function listServiceMakers(
     createReal: () => asProcesses(target),
   });
   const simulated: Maker = (target) => withMigration(system, target, 'process', simulate, makeProcesses);
-  // The simulator looks closer, and names the role that it cannot run.
+  // If the user asks for the simulator, its own check runs, whose error names the role that it cannot simulate.
   const sim = (asked === 'sim' || roles.every(seemsSimulable)) && { sim: simulated };
-  const inGuest: Maker = async (target) => (await import('./vm/runtime.ts')).createVmRuntime(system, target);
-  const vm = isServer(system) && { vm: inGuest };
+  const inVm: Maker = async (target) => (await import('./vm/runtime.ts')).createVmRuntime(system, target);
+  const vm = isServer(system) && { vm: inVm };
   // Processes start faster, and are the default wherever splitbrain itself finds the programs.
   const prefersProcesses = roles.some(({ locate, start }) => (locate ?? start) !== undefined);
   return prefersProcesses
@@ -76,7 +76,7 @@ function listServiceMakers(
 }
 
 /** By name, the default first. Each is imported only when it is used. */
-function makersOf(
+function listMakers(
   system: System,
   asked?: string,
   machine?: Machine,
@@ -103,7 +103,7 @@ function makersOf(
 }
 
 export function runtimeNames(system: System): string[] {
-  return Object.keys(makersOf(system));
+  return Object.keys(listMakers(system));
 }
 
 /** Docker in place of processes. If it is missing too, the user learns of both remedies. */
@@ -119,9 +119,12 @@ function asFallback(docker: Runtime, whyNoProcesses: string): Runtime {
   };
 }
 
-const NEEDS: Readonly<Partial<Record<string, string>>> = { docker: 'an `image`', process: 'a `command`' };
+const REQUIRED_OPTION: Readonly<Partial<Record<string, string>>> = {
+  docker: 'an `image`',
+  process: 'a `command`',
+};
 
-const ONLY: Readonly<Partial<Record<string, string>>> = {
+const RESTRICTION: Readonly<Partial<Record<string, string>>> = {
   sim: 'only node programs (`nodeModule`) and an app(…) or service(…) that runs on Node can be simulated',
   vm: 'only a server that is a service(…) runs in a guest, without an application or its databases',
 };
@@ -134,26 +137,30 @@ export function runtimeOfSystem(
   variant = '',
   machine?: Machine,
 ): Promise<Runtime> {
-  const makers = new Map(Object.entries(makersOf(system, name, machine)));
+  const makers = new Map(Object.entries(listMakers(system, name, machine)));
   const names = [...makers.keys()];
   const chosen = name ?? names[0];
   const make = makers.get(chosen);
-  if (make !== undefined) {
-    const target = { targetModule, variant };
-    const inPods = name === undefined && chosen === 'process' ? makers.get('docker') : undefined;
-    const runtime = make(target).catch(async (error: unknown) => {
-      if (inPods === undefined || !(error instanceof UsageError)) throw error;
-      const docker = await inPods(target).catch((second: unknown) => {
-        if (!(second instanceof UsageError)) throw second;
-        throw new UsageError(`${error.message}\nDocker cannot be used either: ${second.message}`);
-      });
-      return asFallback(docker, error.message);
+  if (make === undefined) throw explainUnsupported(system, chosen, names);
+  const target = { targetModule, variant };
+  // Only the default may fall back to Docker, and never a runtime that the user has named.
+  const makeFallback = name === undefined && chosen === 'process' ? makers.get('docker') : undefined;
+  const runtime = make(target).catch(async (error: unknown) => {
+    if (makeFallback === undefined || !(error instanceof UsageError)) throw error;
+    const docker = await makeFallback(target).catch((dockerError: unknown) => {
+      if (!(dockerError instanceof UsageError)) throw dockerError;
+      throw new UsageError(`${error.message}\nDocker cannot be used either: ${dockerError.message}`);
     });
-    return runtime.then((plain) => withOperator(plain, system));
-  }
-  const need = system.kind === 'service' || system.kind === 'roles' ? NEEDS[chosen] : undefined;
+    return asFallback(docker, error.message);
+  });
+  return runtime.then((made) => withOperator(made, system));
+}
+
+function explainUnsupported(system: System, chosen: string, names: readonly string[]): UsageError {
+  const need = system.kind === 'service' || system.kind === 'roles' ? REQUIRED_OPTION[chosen] : undefined;
   const what = system.kind === 'roles' ? 'a role of this system' : `this ${system.kind}(…)`;
   const why =
-    ONLY[chosen] ?? `${what} cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
-  throw new UsageError(`--runtime ${chosen}: ${why}; use --runtime ${names.join(' or ')}`);
+    RESTRICTION[chosen] ??
+    `${what} cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
+  return new UsageError(`--runtime ${chosen}: ${why}; use --runtime ${names.join(' or ')}`);
 }

@@ -22,14 +22,14 @@ export const FUNCTION = z.custom((value) => typeof value === 'function', 'expect
 const TEXT = z.string().min(1);
 const LIST = z.array(z.string());
 const TEXTS = z.record(z.string(), z.string());
-const AMOUNT = z.int().positive();
-const PORT_NUMBERS = z.record(z.string(), AMOUNT.max(65_535));
+const POSITIVE_INTEGER = z.int().positive();
+const PORT_NUMBERS = z.record(z.string(), POSITIVE_INTEGER.max(65_535));
 const PEM = z.union([z.string(), z.instanceof(Uint8Array)], 'expected the content of a PEM file');
 
 const PROTOCOL = z
   .object({
     ready: FUNCTION,
-    readyTimeoutMs: AMOUNT,
+    readyTimeoutMs: POSITIVE_INTEGER,
     setup: FUNCTION,
     leads: FUNCTION,
     maintenance: z
@@ -79,8 +79,8 @@ const SERVICE_FIELDS = {
   data: z.string().startsWith('/', 'expected an absolute path in the container').optional(),
   volumes: TEXTS.optional(),
   user: TEXT.optional(),
-  memoryMiB: AMOUNT.optional(),
-  diskMiB: AMOUNT.optional(),
+  memoryMiB: POSITIVE_INTEGER.optional(),
+  diskMiB: POSITIVE_INTEGER.optional(),
   addresses: z.enum(['shared', 'per-peer']).optional(),
   clock: FUNCTION.optional(),
   stopSignal: z
@@ -88,7 +88,7 @@ const SERVICE_FIELDS = {
     .refine((name) => name in constants.signals, "expected a signal, such as 'SIGINT'")
     .optional(),
   supervised: z.boolean().optional(),
-  count: AMOUNT.max(...atMost(LIMITS.nodes)).optional(),
+  count: POSITIVE_INTEGER.max(...atMost(LIMITS.nodes)).optional(),
   protocol: WIRE.optional(),
   locate: FUNCTION.optional(),
   findServer: FUNCTION.optional(),
@@ -125,7 +125,8 @@ const ROLES = only({
 });
 
 function findRolesProblem(roles: Readonly<Record<string, z.infer<typeof ROLE>>>): string | undefined {
-  const [names, all] = [Object.keys(roles), Object.values(roles)];
+  const names = Object.keys(roles);
+  const specs = Object.values(roles);
   for (const [position, [name, { after = [] }]] of Object.entries(roles).entries()) {
     if (!/^[a-z]\w*$/i.test(name)) return `expected names of letters, digits and "_", got "${name}"`;
     // Only earlier roles, so that no roles can wait for each other.
@@ -133,13 +134,14 @@ function findRolesProblem(roles: Readonly<Record<string, z.infer<typeof ROLE>>>)
     if (unknown !== undefined)
       return `${name}.after: expected a role listed before ${name}, got "${unknown}"${didYouMean(unknown, names)}`;
   }
-  if (all.reduce((sum, { count = 1 }) => sum + count, 0) > LIMITS.nodes.most)
+  if (specs.reduce((sum, { count = 1 }) => sum + count, 0) > LIMITS.nodes.most)
     return `expected at most ${LIMITS.nodes.most} nodes in all roles together`;
-  const hasClients = all.some(({ clients }) => clients) || (all.length > 0 && all.at(-1)?.clients !== false);
+  const hasClients =
+    specs.some(({ clients }) => clients) || (specs.length > 0 && specs.at(-1)?.clients !== false);
   if (!hasClients) return 'expected a role that serves clients';
-  const runsInDocker = all.every(({ image, start }) => (image ?? start) !== undefined);
-  if (runsInDocker || canRunAsProcesses(all)) return undefined;
-  return all.some(({ container }) => container !== undefined)
+  const runsInDocker = specs.every(({ image, start }) => (image ?? start) !== undefined);
+  if (runsInDocker || canRunAsProcesses(specs)) return undefined;
+  return specs.some(({ container }) => container !== undefined)
     ? 'testcontainer(…) works only beside local processes; ' +
         `give the application a \`command\`, or ${REPLACE_TESTCONTAINER}`
     : 'expected an image for every role, or a command for every role';
@@ -182,19 +184,24 @@ const RUNNING = only({
   error: 'expected a function, which splitbrain calls to confirm that a node was killed or paused',
 });
 
-const SELECTOR = "expected the labels of the pods, such as 'app=etcd'";
-const CONTEXT = 'expected the name of a kubectl context, because splitbrain never uses the current context';
-const NAMESPACE_WORDS = "expected the name of the pods' namespace";
+const SELECTOR_ERROR = "expected the labels of the pods, such as 'app=etcd'";
+const CONTEXT_ERROR =
+  'expected the name of a kubectl context, because splitbrain never uses the current context';
+const NAMESPACE_ERROR = "expected the name of the pods' namespace";
 
 const KUBERNETES = only({
   kind: z.literal('kubernetes'),
-  context: z.string(CONTEXT).regex(/\S/, CONTEXT),
-  namespace: z.string(NAMESPACE_WORDS).regex(NAMESPACE, NAMESPACE_WORDS),
+  context: z.string(CONTEXT_ERROR).regex(/\S/, CONTEXT_ERROR),
+  namespace: z.string(NAMESPACE_ERROR).regex(NAMESPACE, NAMESPACE_ERROR),
   selector: z
-    .string(SELECTOR)
-    .regex(/\w/, `${SELECTOR}; an empty selector would inject faults into every pod`),
+    .string(SELECTOR_ERROR)
+    .regex(/\w/, `${SELECTOR_ERROR}; an empty selector would inject faults into every pod`),
   ports: z
-    .record(z.string(), AMOUNT.max(65_535), 'expected port numbers by name, such as { client: 2379 }')
+    .record(
+      z.string(),
+      POSITIVE_INTEGER.max(65_535),
+      'expected port numbers by name, such as { client: 2379 }',
+    )
     .refine(hasEntries, 'expected at least the port for clients'),
   partitionImage: TEXT.optional(),
   ...PROTOCOL,
@@ -214,7 +221,7 @@ const MAELSTROM = only({
   args: LIST.optional(),
   env: TEXTS.optional(),
   latencyMs: z.number().nonnegative().optional(),
-  readyTimeoutMs: AMOUNT.optional(),
+  readyTimeoutMs: POSITIVE_INTEGER.optional(),
 });
 
 export const SYSTEM = z.discriminatedUnion(

@@ -1,5 +1,5 @@
 /**
- * The contract of outside systems: how a target describes a system that was not written for splitbrain. A description
+ * The contract of external systems: how a target describes a system that was not written for splitbrain. A description
  * is plain data and starts nothing, because the checkers' thread loads the target as well. runtimes.ts turns it into a
  * runtime. Relative paths start at the directory of the target's file.
  */
@@ -20,7 +20,7 @@ type Texts = Readonly<Record<string, string>>;
 export interface ServerProgram {
   readonly kind: 'postgres' | 'redis';
   readonly executable: string;
-  /** The user's, on top of the defaults that all runtimes share. */
+  /** The user's settings, on top of the defaults that all runtimes share. */
   readonly settings: Readonly<Record<string, string | number>>;
   /** PostgreSQL: the flags of each attempt to run `initdb`. The first that succeeds counts. */
   readonly initdb?: readonly (readonly string[])[];

@@ -10,16 +10,16 @@ import { type InstancePlace, type Wires, describePlace, withServices } from './p
 
 const ROLE = 'app';
 export const MIGRATION = 'migrate';
-const INSTANCES = 2;
+const DEFAULT_INSTANCES = 2;
 /** A service cannot have one of these names, because `start` or `env` gets something else by it. */
-const RESERVED = [ROLE, 'id', 'host', 'port', 'ran', 'step'];
+const RESERVED_NAMES = [ROLE, 'id', 'host', 'port', 'ran', 'step'];
 // prettier-ignore
 const OPTIONS: readonly (keyof App)[] = [
   'uses', 'instances', 'start', 'command', 'image', 'args', 'env', 'files', 'migrate', 'workers', 'supervised', 'ready',
   'readyTimeoutMs', 'setup', 'http', 'volumes', 'user', 'memoryMiB', 'stopSignal',
 ];
 const PROGRAM_OPTIONS: readonly (keyof AppProgram)[] = ['command', 'args', 'image', 'env'];
-/** Package managers look there first too. */
+/** Lets a shell command run the project's own tools, as a script in package.json can. */
 const LOCAL_PROGRAMS = 'PATH="$PWD/node_modules/.bin:$PATH"';
 
 /** The argument of an application's `start`. */
@@ -146,7 +146,7 @@ function describeRoles(options: App): System<typeof INSTANCE_PORT> {
   assertOptions(options);
   const {
     uses = {},
-    instances = INSTANCES,
+    instances = DEFAULT_INSTANCES,
     migrate,
     workers = {},
     start,
@@ -158,7 +158,8 @@ function describeRoles(options: App): System<typeof INSTANCE_PORT> {
   const services = Object.entries(uses).map(([name, system]) => [name, toRole(name, system)] as const);
   const wires: Wires = Object.fromEntries(services.map(([name, { protocol }]) => [name, protocol]));
   const after = [...Object.keys(uses), ...(migrate === undefined ? [] : [MIGRATION])];
-  const own: Role = {
+  const hasProgram = (start ?? shared.command ?? shared.image) !== undefined;
+  const instanceRole: Role = {
     ...describeProgram(shared, shared, wires),
     ...(start && { start: (context: Place) => start(withServices(context, wires) as InstanceContext) }),
     ...(ready && { ready }),
@@ -169,14 +170,15 @@ function describeRoles(options: App): System<typeof INSTANCE_PORT> {
     after,
     clients: true,
     runs: 'instance',
-    ...((start ?? shared.command ?? shared.image) === undefined && { command: 'sh', runs: 'tests' }),
+    // Without a program, the user's tests run the application. The role then only provides addresses, and never starts.
+    ...(!hasProgram && { command: 'sh', runs: 'tests' }),
   };
   const background = Object.entries(workers).map(([name, { instances: count = 1, ...program }]) => {
     const role: Role = { ...describeProgram(program, shared, wires), count, after, runs: 'background' };
     return [name, role] as const;
   });
   const migration = migrate && { [MIGRATION]: describeMigration(migrate, shared, wires) };
-  const roles = { ...Object.fromEntries(services), ...migration, [ROLE]: own };
+  const roles = { ...Object.fromEntries(services), ...migration, [ROLE]: instanceRole };
   return { kind: 'roles', roles: { ...roles, ...Object.fromEntries(background) } };
 }
 
@@ -202,15 +204,15 @@ function describeProgram({ args, env, ...program }: AppProgram, shared: Shared, 
 }
 
 function describeMigration(migrate: NonNullable<App['migrate']>, shared: Shared, wires: Wires): Role {
-  const { supervised: _supervised, ...own } = shared;
+  const { supervised: _supervised, ...unsupervised } = shared;
   const job = { after: Object.keys(wires), runs: 'once' } as const;
-  if (typeof migrate === 'object') return { ...describeProgram(migrate, own, wires), ...job };
+  if (typeof migrate === 'object') return { ...describeProgram(migrate, unsupervised, wires), ...job };
   if (typeof migrate === 'string')
-    return { ...describeProgram(describeShellCommand(migrate), own, wires), ...job };
+    return { ...describeProgram(describeShellCommand(migrate), unsupervised, wires), ...job };
   // The function needs Node and the target's packages, which the application's image may lack.
   const program = { command: 'node', image: { debian: [] } };
   return {
-    ...describeProgram(program, own, wires),
+    ...describeProgram(program, unsupervised, wires),
     ...job,
     async main(place, process) {
       await migrate(withServices(place, wires));
@@ -225,7 +227,7 @@ export function describeShellCommand(script: string): { command: string; args: s
 }
 
 function toRole(name: string, system: System | undefined): Role {
-  if (RESERVED.includes(name))
+  if (RESERVED_NAMES.includes(name))
     throw new UsageError(`app: uses.${name}: this name is taken; choose another one`);
   if (system?.kind !== 'service')
     throw new UsageError(
@@ -243,15 +245,16 @@ function assertOptions(options: Partial<App>): void {
   if (Object(uses) !== uses || Array.isArray(uses) || typeof Reflect.get(uses, 'kind') === 'string')
     throw new UsageError('app: uses: expected the databases by name, such as { db: postgres() }');
   const mayBeForTests = args === undefined && Object.keys(uses).length > 0;
-  if (
-    start === undefined ? (command ?? image) === undefined && !mayBeForTests : (command ?? args) !== undefined
-  )
+  const lacksProgram = start === undefined && (command ?? image) === undefined && !mayBeForTests;
+  const hasTwoPrograms = start !== undefined && (command ?? args) !== undefined;
+  if (lacksProgram || hasTwoPrograms)
     throw new UsageError('app: expected either a start function, or a command or an image with their args');
   const assertProgram = (field: string, program: unknown, known: readonly string[]): void => {
-    const { command: own, args: ownArgs, image: ownImage, env } = Object(program) as AppProgram;
-    const differs = (own ?? ownArgs ?? ownImage ?? env) !== undefined;
+    const given = Object(program) as AppProgram;
+    const differsFromApp = (given.command ?? given.args ?? given.image ?? given.env) !== undefined;
+    const isRunnable = (given.command ?? given.image ?? command ?? image) !== undefined;
     if (typeof program === 'object' && !Array.isArray(program)) assertKnown(`app: ${field}`, program, known);
-    if (typeof program !== 'object' || !differs || (own ?? ownImage ?? command ?? image) === undefined)
+    if (typeof program !== 'object' || !differsFromApp || !isRunnable)
       throw new UsageError(
         `app: ${field}: expected a program, such as { command: 'node', args: ['job.js'] }`,
       );

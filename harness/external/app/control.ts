@@ -26,7 +26,7 @@ import type { StatementProxy } from '../../databases/statements/proxy.ts';
 import { findKind } from '../service-kinds.ts';
 import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
 
-const SAVE_MS = 500;
+const SAVE_INTERVAL_MS = 500;
 /** Statements are only evidence for reports, so a long run at full speed must not fill the disk with them. */
 const SAVED_BYTES_MAX = 200 * 2 ** 20;
 /** A pool that connects only on demand never reconnects by itself, so the wait has a limit. */
@@ -50,9 +50,8 @@ export class ApplicationControl implements Application {
   readonly databases: readonly NodeId[];
   readonly services: readonly NodeId[];
   readonly #options: ControlOptions;
-  /** The databases whose proxies have their catalogs. */
-  readonly #known = new Set<NodeId>();
-  #troubles = 0;
+  readonly #databasesWithCatalog = new Set<NodeId>();
+  #lastTroubleId = 0;
   #savedBytes = 0;
   #hasSteps = false;
 
@@ -64,8 +63,9 @@ export class ApplicationControl implements Application {
   }
 
   async disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>> {
-    const id = ++this.#troubles;
-    if (trouble.kind === 'commit') await Promise.all(this.databases.map((database) => this.#teach(database)));
+    const id = ++this.#lastTroubleId;
+    if (trouble.kind === 'commit')
+      await Promise.all(this.databases.map((database) => this.#sendCatalog(database)));
     await this.#atEachProxy((proxy) => proxy('begin', id, trouble));
     return async () => {
       const tallies = await this.#atEachProxy((proxy) => proxy('end', id));
@@ -172,7 +172,7 @@ export class ApplicationControl implements Application {
     void this.#atEachProxy((proxy) => proxy('forgetWrites')).catch(() => undefined);
     while (!stopped.aborted) {
       await this.saveStatements(false).catch(() => undefined);
-      await sleep(SAVE_MS, stopped);
+      await sleep(SAVE_INTERVAL_MS, stopped);
     }
   }
 
@@ -182,27 +182,32 @@ export class ApplicationControl implements Application {
     const tracer = this.#options.findTracer?.();
     const flushing = isLast ? tracer?.flush() : undefined;
     if (flushing !== undefined) await flushing;
-    const all = this.services.flatMap((to, at) => {
+    const statements = this.services.flatMap((to, at) => {
       const { wire } = this.#options.locate(to);
-      return taken[at].map((one) => Object.assign(one, { to }, listFactsToSave(one, wire)));
+      return taken[at].map((statement) => Object.assign(statement, { to }, listFactsToSave(statement, wire)));
     });
-    const text = (tracer?.origins.join(all, isLast) ?? all.map((statement) => [statement, {}] as const))
+    const text = (
+      tracer?.origins.join(statements, isLast) ?? statements.map((statement) => [statement, {}] as const)
+    )
       .map(([statement, origin]) => `${JSON.stringify({ ...statement, ...origin })}\n`)
       .join('');
     this.#savedBytes += text.length;
     appendFileSync(join(this.#options.directory, STATEMENTS_FILE), hideInJson(text));
   }
 
-  /** A server that is down, or wants a password, is asked again before the next fault. More is in doubt until then. */
-  async #teach(database: NodeId): Promise<void> {
-    if (this.#known.has(database)) return;
+  /**
+   * Gives the proxy the database's catalog, from which it can tell which statements write. If the server is down or
+   * wants a password, the next fault tries again.
+   */
+  async #sendCatalog(database: NodeId): Promise<void> {
+    if (this.#databasesWithCatalog.has(database)) return;
     const service = this.#options.locate(database);
     const catalog = await findKind(service)
       .readCatalog?.(service.address, ANSWER_MS)
       .catch(() => undefined);
     if (catalog === undefined) return;
     await this.#options.proxy(database)('learn', catalog);
-    this.#known.add(database);
+    this.#databasesWithCatalog.add(database);
   }
 
   #atEachProxy<T>(work: (proxy: Remote<StatementProxy>) => Promise<T>): Promise<T[]> {

@@ -33,8 +33,7 @@ const { createServer } = process.getBuiltinModule('node:http');
 const HOLDING_MS = 100;
 /** A process that has not run for this long was paused, by a fault or by a busy machine. */
 const PAUSE_MS = 500;
-/** Exit code of a process that SIGTERM has ended. */
-const TERMINATED = 143;
+const SIGTERM_EXIT_CODE = 143;
 const START_FAILED = "the application's start failed:";
 
 /** A target or a variant. */
@@ -60,8 +59,8 @@ export function forwardsOperations(target: LoadedTarget, variant: string): boole
 type Report = (event: string, value: Json | undefined) => void;
 
 /**
- * The simulator passes the instance's own `process`, and loads the target into the instance's own modules. In its
- * search for a cause, it may spare the steps from faults.
+ * Loads the target, calls its `start` or `main`, and serves the harness's requests. The simulator passes the instance's
+ * own `process` and module loader. `isSpared` is true in a rerun that leaves out the faults at steps.
  */
 export async function runInstance(
   { targetModule, variant, role, place, controlPort }: InstanceConfig,
@@ -82,7 +81,7 @@ export async function runInstance(
   // A socket that the server closes could meet a request on its way, whose outcome would then be unknown.
   server.keepAliveTimeout = 0;
   process.chdir(dirname(fileURLToPath(targetModule)));
-  if (controlPort !== undefined) handleEnd(server, process, report);
+  if (controlPort !== undefined) handleErrorsAndSigterm(server, process, report);
   const module = await load(targetModule);
   const target = module['default'] as LoadedTarget;
   const system = target.variants?.[variant]?.system ?? target.system;
@@ -113,7 +112,7 @@ function assertOperations(returned: unknown, { workloads }: LoadedTarget): void 
 }
 
 /** The application's own listeners take precedence, as they would without splitbrain. */
-function handleEnd(server: Server, process: NodeJS.Process, report: Report): void {
+function handleErrorsAndSigterm(server: Server, process: NodeJS.Process, report: Report): void {
   process.on('uncaughtException', (error: unknown) => {
     if (process.listenerCount('uncaughtException') > 1) return;
     const uncaught = describeUncaught(error);
@@ -126,7 +125,7 @@ function handleEnd(server: Server, process: NodeJS.Process, report: Report): voi
   });
   // The first process of a container would ignore SIGTERM without a listener.
   process.on('SIGTERM', () => {
-    if (process.listenerCount('SIGTERM') === 1) process.exit(TERMINATED);
+    if (process.listenerCount('SIGTERM') === 1) process.exit(SIGTERM_EXIT_CODE);
     server.close();
   });
 }
@@ -138,11 +137,11 @@ class Instance {
   /** The detached calls that are running, by function and key. */
   readonly #detached = new Set<string>();
   /** The harness's requests to hold a step. Each returns when its step may go on. */
-  readonly #wanted = new Set<() => Promise<void>>();
-  readonly #held = new Map<number, Bell>();
+  readonly #pendingHolds = new Set<() => Promise<void>>();
+  readonly #heldSteps = new Map<number, Bell>();
   #steps = 0;
   #holds = 0;
-  #awakeMs = Date.now();
+  #lastRunningMs = Date.now();
   #resumedMs = 0;
 
   constructor(report: Report, stderr: NodeJS.WritableStream) {
@@ -154,22 +153,23 @@ class Instance {
 
   readonly step = async (): Promise<void> => {
     this.#steps++;
-    const hold = this.#wanted.values().next().value;
+    const hold = this.#pendingHolds.values().next().value;
     await hold?.();
   };
 
   async respond(path: string | undefined, body: unknown): Promise<unknown> {
     if (path === CONTROL.perform) return this.#perform(body as Request);
     if (path === CONTROL.hold) return this.#holdStep(body as { waitMs: number; holdMs: number });
-    if (path === CONTROL.release) this.#held.get((body as { id: number }).id)?.ring();
+    if (path === CONTROL.release) this.#heldSteps.get((body as { id: number }).id)?.ring();
     return { hasSteps: this.#steps > 0 } satisfies InstanceInfo;
   }
 
   async #perform({ f, key, value, isDetached }: Request): Promise<Outcome> {
-    const known = (name: string): boolean =>
+    // Methods that every object inherits, such as `toString`, are not operations.
+    const isOperation = (name: string): boolean =>
       typeof this.operations[name] === 'function' && this.operations[name] !== Reflect.get({}, name);
-    if (!known(f)) {
-      const names = Object.keys(this.operations).filter(known);
+    if (!isOperation(f)) {
+      const names = Object.keys(this.operations).filter(isOperation);
       const message =
         `the application's start returned no function "${f}"${didYouMean(f, names)}; ` +
         `it returned ${names.join(', ') || 'none'}`;
@@ -211,43 +211,54 @@ class Instance {
     return async (lost) => {
       const hold = `${Date.now()}.${++this.#holds}`;
       const endMs = performance.now() + Number(value);
-      const tell = (): void => {
+      const reportHolding = (): void => {
         this.#noticePause();
-        const holding: Holding = { key, hold, atMs: this.#awakeMs, resumedMs: this.#resumedMs };
+        const holding: Holding = { key, hold, atMs: this.#lastRunningMs, resumedMs: this.#resumedMs };
         if (lost?.aborted !== true) this.#report(HOLDING, holding);
       };
-      const timer = setInterval(tell, HOLDING_MS);
-      tell();
+      const timer = setInterval(reportHolding, HOLDING_MS);
+      reportHolding();
       await this.step();
       await sleep(endMs - performance.now(), lost);
       clearInterval(timer);
-      tell();
+      reportHolding();
       if (lost?.aborted === true)
-        this.#report(HOLDING, { key, hold, atMs: this.#awakeMs, resumedMs: this.#resumedMs, isLost: true });
+        this.#report(HOLDING, {
+          key,
+          hold,
+          atMs: this.#lastRunningMs,
+          resumedMs: this.#resumedMs,
+          isLost: true,
+        });
     };
   }
 
   #noticePause(): void {
     const now = Date.now();
-    if (now - this.#awakeMs > PAUSE_MS) this.#resumedMs = now;
-    this.#awakeMs = now;
+    if (now - this.#lastRunningMs > PAUSE_MS) this.#resumedMs = now;
+    this.#lastRunningMs = now;
   }
 
+  /**
+   * Waits up to `waitMs` for the next step, and blocks it until it is released or `holdMs` is over. Returns the step's
+   * id, or null if no step came.
+   */
   async #holdStep({ waitMs, holdMs }: { waitMs: number; holdMs: number }): Promise<number | null> {
     const caught = new Bell();
     let id: number | null = null;
     const hold = async (): Promise<void> => {
-      const [own, released] = [this.#steps, new Bell()];
-      id = own;
-      this.#wanted.delete(hold);
-      this.#held.set(own, released);
+      const stepId = this.#steps;
+      const released = new Bell();
+      id = stepId;
+      this.#pendingHolds.delete(hold);
+      this.#heldSteps.set(stepId, released);
       caught.ring();
       await sleep(holdMs, released);
-      this.#held.delete(own);
+      this.#heldSteps.delete(stepId);
     };
-    this.#wanted.add(hold);
+    this.#pendingHolds.add(hold);
     await sleep(waitMs, caught);
-    this.#wanted.delete(hold);
+    this.#pendingHolds.delete(hold);
     return id;
   }
 }

@@ -3,12 +3,11 @@
  * migration, shuts the databases down, and keeps their files. Later clusters begin with copies of those files, and
  * have neither the migration nor the databases' `setup`. So the simulator never meets the migration tool.
  *
- * The files go with the process, because nothing tells on which other files a migration depends. A service that is not
- * one of ours may keep its state elsewhere, or store its addresses. With such a service, every cluster migrates itself.
+ * The files are deleted when this process exits, because a cache could not know when to run the migration again. A
+ * service that is not built in may keep state elsewhere, so with such a service every cluster runs the migration.
  */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
 import { settleAll } from '../../base/settle.ts';
 import type { Preparation, Runtime } from '../../cluster/cluster.ts';
@@ -32,12 +31,12 @@ export function nameMigration(where: 'process' | 'docker', targetModule: string,
   return JSON.stringify([where, targetModule, variant]);
 }
 
-/** For a pool: the result of a migration that this process has planned, which runs now if it has not yet. */
+/** Returns the directory with the result of a planned migration, and runs the migration first if necessary. */
 export function findMigrated(name: string): Promise<string> | undefined {
   return migrations.get(name)?.({ progress: () => undefined });
 }
 
-/** For the processes of a pool. */
+/** Lets a worker process use the result of a migration that its parent has run. */
 export function adoptMigrated(name: string, directory: string): void {
   migrations.set(name, () => Promise.resolve(directory));
 }
@@ -55,23 +54,24 @@ export async function withMigration(
 ): Promise<Runtime> {
   const roles = 'roles' in system ? system.roles : {};
   const job = Object.keys(roles).find((role) => roles[role].runs === 'once');
-  const isOurs = (role: Role): boolean => role.locate !== undefined || isMock(role);
+  const isBuiltIn = (role: Role): boolean => role.locate !== undefined || isMock(role);
   const services = Object.values(roles).filter(({ protocol }) => protocol !== undefined);
-  const plain = await make(system, target);
-  if (job === undefined || !services.every(isOurs)) return plain;
+  const unmigrated = await make(system, target);
+  if (job === undefined || !services.every(isBuiltIn)) return unmigrated;
   const databases = Object.keys(roles).filter((role) => roles[role].locate !== undefined);
   let result: Promise<string> | undefined;
-  const migrateOnce: Migration = (watch) =>
-    (result ??= (async () => migrate((await makeReal?.(system, target)) ?? plain, job, databases, watch))());
+  const run: Migration = async (watch) =>
+    migrate((await makeReal?.(system, target)) ?? unmigrated, job, databases, watch);
+  const migrateOnce: Migration = (watch) => (result ??= run(watch));
   const name = nameMigration(where, target.targetModule, target.variant);
-  const migration = getOrInsert(migrations, name, () => migrateOnce);
-  let prepared: Runtime | undefined;
+  const migration = migrations.getOrInsertComputed(name, () => migrateOnce);
+  let migrated: Runtime | undefined;
   return {
-    ...plain,
+    ...unmigrated,
     async prepare(watch) {
-      prepared ??= await make(startFrom(await migration(watch), roles, job, databases), target);
+      migrated ??= await make(startFrom(await migration(watch), roles, job, databases), target);
     },
-    create: (plan) => (prepared ?? plain).create(plan),
+    create: (plan) => (migrated ?? unmigrated).create(plan),
   };
 }
 
@@ -100,7 +100,7 @@ async function migrate(
     await cluster.collect({ disks: true });
     return directory;
   } catch (error) {
-    // No further start attempt can make a finding of it: it has happened without faults and without concurrency.
+    // The migration has failed without faults or concurrency, so report a usage error, and not a finding.
     if (!(error instanceof UsageError)) throw error;
     throw new UsageError([error.message, ...(cluster.notes ?? [])].join('\n'), { cause: error });
   } finally {
@@ -124,7 +124,7 @@ function startFrom(
   const others = Object.entries(roles).filter(([name]) => name !== job);
   const changed = others.map(([name, role]): [string, Role] => {
     if (!databases.includes(name))
-      return [name, { ...role, after: (role.after ?? []).filter((one) => one !== job) }];
+      return [name, { ...role, after: (role.after ?? []).filter((earlier) => earlier !== job) }];
     return [name, { ...role, initialData: join(directory, 'nodes', name, 'data') }];
   });
   return { roles: Object.fromEntries(changed) };

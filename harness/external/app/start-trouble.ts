@@ -1,9 +1,9 @@
 /**
- * Delays and breaks the statements of instances that start together, when they take locks and migrate. No fault reaches
- * that code: the nemesis begins with the clients, and an instance that it restarts finds the work done.
+ * Delays and breaks the statements of instances that start together, while they take locks and migrate. The nemesis
+ * cannot test that code, because it begins only after the start.
  *
- * A program may well exit if a connection breaks at its start, and every deployment tries again. So do we, and the
- * trouble ends after a few seconds. The start has failed only if an instance does not come up after that.
+ * A program may exit if a connection breaks during its start, so it is restarted, as in production. The start has
+ * failed only if an instance does not come up after the disturbance has ended.
  */
 import { sleep } from '../../base/time.ts';
 import type { StatementTrouble } from '../../cluster/application.ts';
@@ -13,7 +13,7 @@ import type { ApplicationControl } from './control.ts';
 import type { Supervisor } from './supervisor.ts';
 
 /** From the first connection on, because a busy machine may take longer than this to load a program. */
-const LASTS_MS = 4000;
+const DURATION_MS = 4000;
 const POLL_MS = 100;
 /** The time that an instance gets to exit after the last broken connection. */
 const AFTERMATH_MS = 500;
@@ -24,7 +24,7 @@ export class DisturbedStart {
   readonly #trouble: StartTrouble;
   readonly #application: ApplicationControl;
   readonly #supervisor: Supervisor;
-  readonly #over = new AbortController();
+  readonly #ending = new AbortController();
   readonly #signal: AbortSignal;
   #begun: Promise<void> | undefined;
   #ended: Promise<unknown> | undefined;
@@ -38,7 +38,7 @@ export class DisturbedStart {
     this.#trouble = trouble;
     this.#application = application;
     this.#supervisor = supervisor;
-    this.#signal = AbortSignal.any([stopped, this.#over.signal]);
+    this.#signal = AbortSignal.any([stopped, this.#ending.signal]);
   }
 
   /** The trouble begins just before the first instance starts. Its databases are ready by then. */
@@ -50,7 +50,7 @@ export class DisturbedStart {
 
   /** Call when all instances are ready, and check them again afterwards. */
   async end(): Promise<void> {
-    this.#over.abort();
+    this.#ending.abort();
     await this.#ended;
     if (this.#trouble.breaks !== undefined) await sleep(AFTERMATH_MS);
   }
@@ -72,6 +72,6 @@ export class DisturbedStart {
     const hasConnected = async (): Promise<boolean> =>
       (await this.#application.listCallers()).some((node) => instances.includes(node));
     while (!this.#signal.aborted && !(await hasConnected())) await sleep(POLL_MS, this.#signal);
-    await sleep(LASTS_MS, this.#signal);
+    await sleep(DURATION_MS, this.#signal);
   }
 }

@@ -1,11 +1,9 @@
 /**
- * Restarts nodes that exit on their own, as systemd or Kubernetes would. It covers the roles that are `supervised`,
- * from their first start on: an instance that loses a race for the migrations may win the next one.
+ * Restarts nodes that exit on their own, as systemd or Kubernetes would. It *covers* three groups of nodes.
  *
- * It also covers any instance from a restart until it listens. Many programs exit if their database is away at that
- * moment, and every deployment tries again.
- *
- * In a run that keeps going, it also restarts an instance whose crash has failed the run, so that other bugs can show.
+ * The nodes of `supervised` roles are covered for the whole run. An instance is covered from a restart until it
+ * listens, because many programs exit if their database is down at that moment. With `--keep-going`, an instance that
+ * has crashed is covered from then on, so that the run can find other bugs.
  */
 import { sleep } from '../../base/time.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -15,12 +13,12 @@ const POLL_MS = 250;
 /** The longest wait before another try of a start. */
 const BACK_OFF_MS_MAX = 4000;
 /** A program that keeps exiting at its start does so within this time. */
-const OUTLIVED_MS = 15_000;
+const STARTUP_CRASH_MS_MAX = 15_000;
 
 export class Supervisor {
   readonly #supervised: readonly NodeId[];
   readonly #starting = new Set<NodeId>();
-  /** The nodes that have crashed in a run that keeps going. They are restarted, but not excused. */
+  /** The nodes that have crashed under `--keep-going`. They are restarted, but their exits still count as failures. */
   readonly #crashed = new Set<NodeId>();
   /** For each node whose start has failed: how often, and when it may try again, by `performance.now`. */
   readonly #retries = new Map<NodeId, { readonly count: number; readonly dueMs: number }>();
@@ -37,7 +35,7 @@ export class Supervisor {
     return this.excuses(node) || this.#crashed.has(node);
   }
 
-  /** Whether an exit of the node is no failure. */
+  /** Whether the node may exit without failing the run. */
   excuses(node: NodeId): boolean {
     return this.#supervised.includes(node) || this.#starting.has(node);
   }
@@ -62,9 +60,10 @@ export class Supervisor {
     this.#retries.delete(node);
   }
 
-  /** Whether the node was restarted during its start, and has run for a while since. Its exit then explains nothing. */
+  /** Whether the node has run for so long since its last retry that the earlier exit cannot be why it is not ready. */
   hasOutlivedExit(node: NodeId): boolean {
-    return performance.now() > (this.#retries.get(node)?.dueMs ?? Infinity) + OUTLIVED_MS;
+    const retry = this.#retries.get(node);
+    return retry !== undefined && performance.now() > retry.dueMs + STARTUP_CRASH_MS_MAX;
   }
 
   /** Restarts a node that has exited during its start, unless it has to back off for longer. */
@@ -84,7 +83,7 @@ export class Supervisor {
     isKilled: (node: NodeId) => boolean,
     stopped: AbortSignal,
   ): Promise<void> {
-    const look = async (node: NodeId): Promise<void> => {
+    const restartIfDown = async (node: NodeId): Promise<void> => {
       if ((await deployment.state(node)) !== 'down') {
         if (this.#starting.has(node) && (await readiness.isListening(node))) this.release(node);
         return;
@@ -100,7 +99,7 @@ export class Supervisor {
     };
     while (!stopped.aborted) {
       const covered = new Set([...this.#supervised, ...this.#starting, ...this.#crashed]);
-      await Promise.allSettled([...covered].map(look));
+      await Promise.allSettled([...covered].map(restartIfDown));
       await sleep(POLL_MS, stopped);
     }
   }

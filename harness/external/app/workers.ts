@@ -31,19 +31,19 @@ export class Workers {
   /** @param requireUp rejects if a node has exited */
   async awaitConnections(requireUp: () => Promise<void>): Promise<void> {
     if (this.#unconnected.length > 0)
-      await eventually(() => requireUp().then(() => this.#look()), FIRST_CONNECTION);
+      await eventually(() => requireUp().then(() => this.#updateUnconnected()), FIRST_CONNECTION);
   }
 
   /** Never rejects. */
   async watch(stopped: AbortSignal): Promise<void> {
     while (this.#unconnected.length > 0 && !stopped.aborted) {
-      await this.#look().catch(() => undefined);
+      await this.#updateUnconnected().catch(() => undefined);
       await sleep(WATCH_MS, stopped);
     }
   }
 
   /** Returns whether all have connected. */
-  async #look(): Promise<boolean> {
+  async #updateUnconnected(): Promise<boolean> {
     const callers = await this.#application.listCallers();
     this.#unconnected = this.#unconnected.filter((node) => !callers.includes(node));
     return this.#unconnected.length === 0;

@@ -12,7 +12,7 @@ const NEWLINE = 0x0a;
 const CHUNK_BYTES = 2 ** 20;
 /** How many of the bytes that were read last are compared, to notice that the file was written anew. */
 const COMPARED_BYTES = 512;
-const WANTED = /"antithesis_(?:assert|sdk)"/;
+const ASSERTION_OR_HEADER = /"antithesis_(?:assert|sdk)"/;
 
 /**
  * Whether a line looks like whole records, or like nothing. A process that has emptied the file leaves zero bytes
@@ -26,8 +26,7 @@ export function isWhole(line: string): boolean {
 export class AssertionFile {
   readonly path: string;
   #offset = 0;
-  /** The bytes before the offset. */
-  #behind: Buffer = Buffer.alloc(0);
+  #lastBytesRead: Buffer = Buffer.alloc(0);
 
   constructor(path: string) {
     this.path = path;
@@ -44,20 +43,20 @@ export class AssertionFile {
     const descriptor = openSync(this.path, 'r');
     try {
       // A second process of the node has emptied the file, and may have filled it again.
-      if (!this.#readBehind(descriptor).equals(this.#behind)) this.#offset = 0;
+      if (!this.#readBeforeOffset(descriptor).equals(this.#lastBytesRead)) this.#offset = 0;
       const lines = this.#readLines(descriptor);
       if (hasExited) {
         rmSync(this.path, { force: true });
         this.#offset = 0;
       }
-      this.#behind = this.#readBehind(descriptor);
+      this.#lastBytesRead = this.#readBeforeOffset(descriptor);
       return lines;
     } finally {
       closeSync(descriptor);
     }
   }
 
-  #readBehind(descriptor: number): Buffer {
+  #readBeforeOffset(descriptor: number): Buffer {
     const buffer = Buffer.alloc(Math.min(this.#offset, COMPARED_BYTES));
     return buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, this.#offset - buffer.length));
   }
@@ -69,9 +68,10 @@ export class AssertionFile {
       const length = readSync(descriptor, buffer, 0, buffer.length, this.#offset);
       const end = buffer.subarray(0, length).lastIndexOf(NEWLINE) + 1;
       for (const line of buffer.toString('utf8', 0, end).split('\n'))
-        if (WANTED.test(line) || !isWhole(line)) lines.push(line);
+        if (ASSERTION_OR_HEADER.test(line) || !isWhole(line)) lines.push(line);
       this.#offset += end;
       if (length < buffer.length) return [...lines, buffer.toString('utf8', end, length)];
+      // A single line is longer than the buffer.
       if (end === 0) buffer = Buffer.allocUnsafe(2 * buffer.length);
     }
   }

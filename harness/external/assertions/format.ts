@@ -112,7 +112,8 @@ function isTrue(condition: Json | undefined, language: string | undefined): bool
 
 function translateAssertion(assertion: z.infer<typeof ASSERTION>, held: boolean): SdkEntry[] {
   const { assert_type: type, message: name, hit, must_hit: mustHit, location, details } = assertion;
-  const kind = type === 'reachability' ? (mustHit ? 'sometimes' : 'always') : type;
+  const reachabilityKind = mustHit ? 'sometimes' : 'always';
+  const kind = type === 'reachability' ? reachabilityKind : type;
   const at = location && `${fromHere(location.file)}:${location.begin_line}`;
   if (hit && held) return [{ level: 'debug', event: kind, fields: { name, held } }];
   if (hit && kind === 'always') {

@@ -46,11 +46,11 @@ export class ClusterAccess {
     return [...this.#options.nodes, ...(this.#options.deployment.bystanders ?? [])];
   }
 
-  /** Only clients go through the proxies, so the probes suffer no fault of theirs. */
+  /** Only clients connect through the proxies that drop responses, so those faults do not affect the probes. */
   to(node: NodeId, timeoutMs: number, isClient = false): Access {
     const { spec, deployment, proxies, killed } = this.#options;
     const deadline = performance.now() + timeoutMs;
-    const accessOf = (id: NodeId): NodeAccess => {
+    const createNodeAccess = (id: NodeId): NodeAccess => {
       const addresses = deployment.addresses(id);
       const reach = strictly((isClient ? proxies?.reach(id) : undefined) ?? addresses.reach);
       this.#http ??= new HttpClient(spec.protocol.http);
@@ -61,8 +61,8 @@ export class ClusterAccess {
       }, deadline);
       return { id, reach, advertised: strictly(addresses.advertised), ...http };
     };
-    const nodes = this.everyone.map(accessOf);
-    const own = nodes.find(({ id }) => id === node) ?? accessOf(node);
+    const nodes = this.everyone.map(createNodeAccess);
+    const target = nodes.find(({ id }) => id === node) ?? createNodeAccess(node);
     // Every operation comes here, and V8 is slow to add fields after a spread.
     return {
       nodes,
@@ -70,7 +70,7 @@ export class ClusterAccess {
       user: this.users.user,
       session: this.users.session,
       state: this.state,
-      ...own,
+      ...target,
     };
   }
 
@@ -89,8 +89,10 @@ export class ClusterAccess {
     for (const id of this.everyone) {
       const { reach, advertised, published = [] } = deployment.addresses(id);
       const given = [reach, advertised, proxies?.reach(id) ?? {}].flatMap((ports) => Object.values(ports));
-      for (const address of [...given, ...published].map((each) => each.replace(LOOPBACK_NAMES, LOOPBACK)))
-        nodes.set(address, nodes.has(address) && nodes.get(address) !== id ? undefined : id);
+      for (const address of [...given, ...published].map((each) => each.replace(LOOPBACK_NAMES, LOOPBACK))) {
+        const isShared = nodes.has(address) && nodes.get(address) !== id;
+        nodes.set(address, isShared ? undefined : id);
+      }
     }
     return nodes;
   }
@@ -100,14 +102,15 @@ export class ClusterAccess {
     const [node] = this.entries;
     const { env, runs } = { ...findRole(spec.roles, node)?.spec } as Partial<Role>;
     if (env === undefined || runs === undefined) return { env: {}, ports: [] };
-    const own = deployment.placement?.(node);
+    const deployed = deployment.placement?.(node);
     const direct = {
       ...listPeers(spec.roles, node, (peer) => deployment.addresses(peer).reach),
-      data: own?.data ?? '',
-      config: own?.config ?? '',
+      data: deployed?.data ?? '',
+      config: deployed?.config ?? '',
       listen: { [INSTANCE_PORT]: address ?? '' },
     };
-    const placement = address === undefined ? (own ?? direct) : direct;
+    // With an `address`, the caller runs an instance of its own, which connects to the services without proxies.
+    const placement = address === undefined ? (deployed ?? direct) : direct;
     const ports = listPorts(
       placement,
       spec.roles.map((role) => role.spec),
@@ -117,21 +120,21 @@ export class ClusterAccess {
 
   /** Calls one of the user's functions, if there is one. `log` gets its requests and their responses. */
   async ask<T>(
-    question: ((node: Access) => T | Promise<T>) | undefined,
+    userFunction: ((node: Access) => T | Promise<T>) | undefined,
     node: NodeId,
     timeoutMs: number,
     log?: OperationLog,
   ): Promise<T | undefined> {
-    if (question === undefined) return undefined;
+    if (userFunction === undefined) return undefined;
     const access = this.to(node, timeoutMs);
     // A role's own functions see only its nodes, so that a service works unchanged as a role.
     const role = this.#options.spec.roles.find(
-      ({ nodes, spec }) => nodes.includes(node) && Object.values(spec).includes(question),
+      ({ nodes, spec }) => nodes.includes(node) && Object.values(spec).includes(userFunction),
     );
     const nodes = access.nodes.filter(({ id }) => role?.nodes.includes(id) ?? true);
     return within(
       timeoutMs,
-      duringVisit({ access, harmless: 0, log }, () => question({ ...access, nodes })),
+      duringVisit({ access, harmless: 0, log }, () => userFunction({ ...access, nodes })),
     );
   }
 

@@ -15,7 +15,7 @@ export async function awaitMigration(job: NodeId, parts: ClusterParts): Promise<
   const fail = (why: string): UsageError => new UsageError(`system.${job} ${why}. ${log.lastWords()}`);
   const limitMs = spec.protocol.readyTimeoutMs ?? LIMIT_MS;
   const begunMs = performance.now();
-  let toldMs = 0;
+  let reportedAtMs = 0;
   while ((await deployment.state(job)) !== 'down') {
     await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
@@ -24,14 +24,14 @@ export async function awaitMigration(job: NodeId, parts: ClusterParts): Promise<
       throw fail(
         `did not end within ${formatDuration(limitMs)} (readyTimeoutMs); it may have left a connection open`,
       );
-    if (waitedMs < toldMs + PROGRESS_MS) continue;
-    toldMs = waitedMs;
+    if (waitedMs < reportedAtMs + PROGRESS_MS) continue;
+    reportedAtMs = waitedMs;
     plan.progress(`waiting for ${job} to end: ${log.tellingLine ?? 'it has printed nothing'}`);
   }
   if ((await deployment.hasSucceeded?.(job)) !== true) throw fail(`failed (${await deployment.ending(job)})`);
   // Another service may have been reached through a port without a proxy.
-  const seesAll = spec.roles.every((role) => role.spec.protocol !== 'bytes');
-  if (seesAll && (await application?.listCallers())?.length === 0)
+  const areAllConnectionsSeen = spec.roles.every((role) => role.spec.protocol !== 'bytes');
+  if (areAllConnectionsSeen && (await application?.listCallers())?.length === 0)
     throw fail(
       'did not connect to any service in `uses`, so it may have changed another database; make it take the ' +
         "address from the application's `env`, or migrate an SQLite file when the application starts",

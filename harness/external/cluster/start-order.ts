@@ -27,12 +27,14 @@ export class StartOrder {
   ) {
     this.#system = system;
     this.#prepare = prepare;
-    const own = alone === undefined ? undefined : findRole(system.roles, alone);
-    const left = system.roles.filter(
+    const aloneRole = alone === undefined ? undefined : findRole(system.roles, alone);
+    const skippedRoles = system.roles.filter(
       (role) =>
-        role === own || role.spec.runs === 'tests' || role.spec.after?.includes(own?.name ?? '') === true,
+        role === aloneRole ||
+        role.spec.runs === 'tests' ||
+        role.spec.after?.includes(aloneRole?.name ?? '') === true,
     );
-    this.#leftOut = left.flatMap(({ nodes }) => nodes).filter((node) => node !== alone);
+    this.#leftOut = skippedRoles.flatMap(({ nodes }) => nodes).filter((node) => node !== alone);
   }
 
   starts(node: NodeId): boolean {
@@ -48,7 +50,8 @@ export class StartOrder {
   launch(node: NodeId, start: () => Promise<void>): Promise<void> {
     const { after = [], runs } = findRole(this.#system.roles, node)?.spec ?? {};
     const earlier = this.#system.roles.filter(({ name }) => after.includes(name));
-    const { promise, resolve } = this.#launchOf(node);
+    const { promise, resolve } = this.#getLaunch(node);
+    // A node that stays down need not wait, unless tests use its services, or the earlier role is a migration.
     const awaited = earlier.filter(
       (role) => this.starts(node) || runs === 'tests' || role.spec.runs === 'once',
     );
@@ -65,12 +68,12 @@ export class StartOrder {
 
   #awaitPrepared(role: PlacedRole): Promise<void> {
     return getOrInsert(this.#prepared, role, async () => {
-      await Promise.all(role.nodes.map((node) => this.#launchOf(node).promise));
+      await Promise.all(role.nodes.map((node) => this.#getLaunch(node).promise));
       await this.#prepare(role);
     });
   }
 
-  #launchOf(node: NodeId): PromiseWithResolvers<void> {
+  #getLaunch(node: NodeId): PromiseWithResolvers<void> {
     return getOrInsert(this.#launches, node, () => Promise.withResolvers());
   }
 }

@@ -31,9 +31,7 @@ export class ClusterStart {
   readonly #order: StartOrder;
   readonly #disturbed: DisturbedStart | undefined;
   #starting: Promise<void> | undefined;
-  /**
-   * Whether all nodes have been ready once. A start attempt of one instance ends there, so cannot show a later exit.
-   */
+  /** Whether all nodes have been ready once. A retry with one instance stops there, so it cannot show a later exit. */
   #wasReady = false;
 
   constructor(parts: ClusterParts) {
@@ -88,7 +86,11 @@ export class ClusterStart {
     if (this.#starting !== undefined) await settledWithin(this.#starting, SETTLE_MS);
   }
 
-  /** @param isUnderTest false if what failed is not the system under test */
+  /**
+   * Creates the error for a node that did not get ready.
+   *
+   * @param isUnderTest false if what failed is not the system under test, such as an application's database
+   */
   explain(
     { node, isLate, message }: Unready,
     isUnderTest = splitApplication(this.#parts.spec.roles)?.services.includes(node) !== true,
@@ -127,8 +129,8 @@ export class ClusterStart {
     await access.ask(setup, node, spec.protocol.readyTimeoutMs ?? READY_MS).catch(async (error: unknown) => {
       if (error instanceof UsageError) throw error;
       if ((await deployment.state(node)) === 'down') await this.#requireReady([node]);
-      const words = deployment.isBorrowed === true ? '' : `\n  ${node}: ${output.log(node).lastWords()}`;
-      const message = `system.setup failed: ${describeThrown(error)}${words}`;
+      const nodeOutput = deployment.isBorrowed === true ? '' : `\n  ${node}: ${output.log(node).lastWords()}`;
+      const message = `system.setup failed: ${describeThrown(error)}${nodeOutput}`;
       throw this.explain({ node, isLate: false, message }, false);
     });
   }

@@ -3,9 +3,9 @@
  * dial the addresses that a server advertises, such as localhost:9092. Such a port must lead to the test. The other
  * ports stay free, so that a test can run beside the user's own stack.
  *
- * The rule looks for any sign that a program knows its port on the host. Most signs are weak: a web service has its own
- * URL in a variable, and no driver dials it. So a test insists on a port only if the file announces it. If it does
- * without a port that is taken, a driver that dials the port is caught (pods/host-ports.ts).
+ * A port *is advertised* if there is any sign that a program knows it. Most signs are weak: a web service may have its
+ * own URL in a variable that no driver dials. So a port *is needed* only if the file clearly announces it. A test goes
+ * on without any other port that is taken, and reports a driver that dials that port (pods/host-ports.ts).
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,13 +35,13 @@ const FILES_MAX = 50;
 
 /** Tells each pod the ports of the host that the file publishes. */
 export function withHostPorts(services: readonly Service[], pods: readonly PodSpec[]): PodSpec[] {
-  const settings = new Map(pods.map((pod) => [pod.id, settingsOf(pod)]));
-  const hostPorts = hostPortsOf(services, pods, settings);
-  const isNamed = [...settings.values()].flat().some((text) => text.includes(HOST_NAME));
+  const settings = new Map(pods.map((pod) => [pod.id, listSettings(pod)]));
+  const hostPorts = classifyHostPorts(services, pods, settings);
+  const usesHostName = [...settings.values()].flat().some((text) => text.includes(HOST_NAME));
   return pods.map((pod) => {
     const { extraHosts = [] } = pod;
     // Only some engines know this name by themselves.
-    const lacksName = isNamed && !extraHosts.some((entry) => entry.startsWith(`${HOST_NAME}:`));
+    const lacksName = usesHostName && !extraHosts.some((entry) => entry.startsWith(`${HOST_NAME}:`));
     return {
       ...pod,
       hostPorts,
@@ -50,21 +50,24 @@ export function withHostPorts(services: readonly Service[], pods: readonly PodSp
   });
 }
 
-function hostPortsOf(
+function classifyHostPorts(
   services: readonly Service[],
   pods: readonly PodSpec[],
   settings: ReadonlyMap<string, string[]>,
 ): HostPort[] {
-  const inside = new Set(pods.flatMap(namesOf));
-  const all = [...settings.values()].flat();
-  const outside = all.flatMap((text) =>
+  const podNames = new Set(pods.flatMap(namesOf));
+  const allSettings = [...settings.values()].flat();
+  const externallyNamedPorts = allSettings.flatMap((text) =>
     [...text.matchAll(ADDRESS)].flatMap(([, host, port]) =>
-      inside.has(host) || (host === '0.0.0.0' && !ANNOUNCES.test(text)) ? [] : Number(port),
+      podNames.has(host) || (host === '0.0.0.0' && !ANNOUNCES.test(text)) ? [] : Number(port),
     ),
   );
-  const announcements = all.filter((text) => ANNOUNCES.test(text));
+  const announcements = allSettings.filter((text) => ANNOUNCES.test(text));
   // People map the names of services to this machine, so that their drivers can follow them.
-  const local = new Set(['localhost', ...textOf('/etc/hosts').replaceAll(/#.*/g, '').split(/\s+/)]);
+  const localNames = new Set([
+    'localhost',
+    ...readSmallFile('/etc/hosts').replaceAll(/#.*/g, '').split(/\s+/),
+  ]);
   return services.flatMap((service) => {
     const given = service.fields.get('x-splitbrain-advertised')?.items();
     const ports = publishedPorts(service);
@@ -72,25 +75,27 @@ function hostPortsOf(
       if (!ports.some(({ outer }) => outer === item.integer()))
         item.refuse('expected a port of the host that this service publishes under ports');
     const names = pods.filter(({ id }) => service.ids.includes(id)).flatMap(namesOf);
-    const own = settings.get(service.ids[0]) ?? [];
-    const announcesHost = own.some((text) => ANNOUNCED_HOST.test(text));
+    const serviceSettings = settings.get(service.ids[0]) ?? [];
+    const announcesHost = serviceSettings.some((text) => ANNOUNCED_HOST.test(text));
     const knowsHost =
-      announcesHost || own.some((text) => BARE_HOST.test(text)) || names.some((name) => local.has(name));
+      announcesHost ||
+      serviceSettings.some((text) => BARE_HOST.test(text)) ||
+      names.some((name) => localNames.has(name));
     const isLikely = ({ outer, inner }: (typeof ports)[number]): boolean =>
       knowsHost ||
-      outside.includes(outer) ||
-      (outer !== inner && hasNumber(own, outer)) ||
-      (outer === KAFKA_PORT && !own.some((text) => ANNOUNCES.test(text)));
+      externallyNamedPorts.includes(outer) ||
+      (outer !== inner && hasNumber(serviceSettings, outer)) ||
+      (outer === KAFKA_PORT && !serviceSettings.some((text) => ANNOUNCES.test(text)));
     return ports.map((port) => {
       const isAdvertised = given?.some((item) => item.integer() === port.outer) ?? isLikely(port);
       if (!isAdvertised)
         service.fields.need('ports').ignore('published host ports that no service advertises');
-      const isPlain =
+      const isCertain =
         given !== undefined ||
         announcesHost ||
         port.outer === KAFKA_PORT ||
         hasNumber(announcements, port.outer);
-      return { ...port, isAdvertised, isNeeded: isAdvertised && isPlain };
+      return { ...port, isAdvertised, isNeeded: isAdvertised && isCertain };
     });
   });
 }
@@ -103,10 +108,14 @@ function hasNumber(texts: readonly string[], number: number): boolean {
  * The texts from which a program may learn its address. Health checks and files often name localhost for other
  * reasons, so only lines count that announce something or name the host.
  */
-function settingsOf(pod: PodSpec): string[] {
+function listSettings(pod: PodSpec): string[] {
   const { env = {}, entrypoint = [], args = [], healthcheck, files = {} } = pod.container(new Map());
-  const mounted = (pod.mounts ?? []).flatMap((mount) => ('source' in mount ? filesIn(mount.source) : []));
-  const lines = [...(healthcheck?.test ?? []), ...Object.values(files).map(String), ...mounted.map(textOf)]
+  const mounted = (pod.mounts ?? []).flatMap((mount) => ('source' in mount ? listFiles(mount.source) : []));
+  const lines = [
+    ...(healthcheck?.test ?? []),
+    ...Object.values(files).map(String),
+    ...mounted.map(readSmallFile),
+  ]
     .flatMap((text) => text.split('\n'))
     .filter((line) => (ANNOUNCES.test(line) || line.includes(HOST_NAME)) && !/^\s*(#|\/\/)/.test(line));
   // An option and its value belong together.
@@ -119,12 +128,12 @@ function settingsOf(pod: PodSpec): string[] {
 }
 
 /** The path itself, or the first files directly in it. */
-function filesIn(path: string): string[] {
+function listFiles(path: string): string[] {
   const names = attempt(() => readdirSync(path).sort());
   return names?.slice(0, FILES_MAX).map((name) => join(path, name)) ?? [path];
 }
 
 /** Empty for a file that is large or unreadable. */
-function textOf(file: string): string {
+function readSmallFile(file: string): string {
   return attempt(() => isFile(file) && statSync(file).size <= FILE_BYTES_MAX) ? tryReadFile(file) : '';
 }

@@ -37,16 +37,16 @@ const RESERVATIONS: Keys = {
 const CPU_PERIOD_MICROS = 100_000;
 
 /** A service without `build` may use the image that another service builds. */
-export function imageOf({ fields }: Service, { services, variables }: Project): PodImage {
-  const forbidding = findPullBan(fields);
+export function readImage({ fields }: Service, { services, variables }: Project): PodImage {
+  const pullBan = findPullBan(fields);
   const name = fields.text('image');
-  const namesakes = services
+  const withSameImage = services
     .map((other) => other.fields)
     .filter((other) => name !== undefined && other.text('image') === name);
-  const builder = [fields, ...namesakes].find((other) => other.get('build') !== undefined);
+  const builder = [fields, ...withSameImage].find((other) => other.get('build') !== undefined);
   if (builder === undefined) {
     if (name === undefined) return fields.refuse('expected the field image or build');
-    return forbidding === undefined ? name : { local: name, place: forbidding.place };
+    return pullBan === undefined ? name : { local: name, place: pullBan.place };
   }
   const build = builder.section('build', BUILD);
   if (/^(\w+:\/\/|git@)/.test(build.text('context') ?? ''))
@@ -55,7 +55,7 @@ export function imageOf({ fields }: Service, { services, variables }: Project): 
   const dockerfile = resolve(context, build.text('dockerfile') ?? 'Dockerfile');
   if (!isFile(dockerfile)) build.refuse(`there is no file ${dockerfile}`);
   const target = build.text('target');
-  const args = completed(build.assignments('args'), variables);
+  const args = resolveAssignments(build.assignments('args'), variables);
   return { build: context, dockerfile, args, ...(target !== undefined && { target }) };
 }
 
@@ -68,40 +68,40 @@ function findPullBan(fields: Section): Field | undefined {
   return undefined;
 }
 
-export function containerOf(service: Service, variables: Variables): ContainerSpec {
+export function readContainer(service: Service, variables: Variables): ContainerSpec {
   const { fields, deploy } = service;
   const resources = deploy.section('resources', { read: 'limits reservations' });
   resources.section('reservations', RESERVATIONS);
   const limits = resources.section('limits', { read: 'memory cpus pids' });
-  const memory = bytesOf(limits.get('memory') ?? fields.get('mem_limit')) ?? 0;
+  const memory = readBytes(limits.get('memory') ?? fields.get('mem_limit')) ?? 0;
   return {
-    entrypoint: wordsOf(fields.get('entrypoint')),
-    args: wordsOf(fields.get('command')),
-    env: environmentOf(fields, variables),
+    entrypoint: readWords(fields.get('entrypoint')),
+    args: readWords(fields.get('command')),
+    env: readEnvironment(fields, variables),
     user: fields.text('user'),
     workingDirectory: fields.text('working_dir'),
     memoryMiB: memory === 0 ? undefined : Math.ceil(memory / 2 ** 20),
-    restart: restartOf(service),
-    healthcheck: healthcheckOf(fields.section('healthcheck', HEALTHCHECK)),
+    restart: readRestartPolicy(service),
+    healthcheck: readHealthcheck(fields.section('healthcheck', HEALTHCHECK)),
     tty: fields.get('tty')?.flag(),
     stdinOpen: fields.get('stdin_open')?.flag(),
-    hostConfig: hostConfigOf(fields, limits),
+    hostConfig: readHostConfig(fields, limits),
   };
 }
 
 /** The container of an item of `pre_start`. It inherits only the variables of its service. */
-export function hookOf(hook: Section, service: ContainerSpec, variables: Variables): ContainerSpec {
+export function readHook(hook: Section, service: ContainerSpec, variables: Variables): ContainerSpec {
   return {
-    args: wordsOf(hook.get('command')),
-    env: { ...service.env, ...environmentOf(hook, variables) },
+    args: readWords(hook.get('command')),
+    env: { ...service.env, ...readEnvironment(hook, variables) },
     user: hook.text('user'),
     workingDirectory: hook.text('working_dir'),
   };
 }
 
 /** The entry point and the command, as far as the file gives them. */
-export function commandOf({ fields }: Service): string[] {
-  return ['entrypoint', 'command'].flatMap((name) => wordsOf(fields.get(name)) ?? []);
+export function readCommand({ fields }: Service): string[] {
+  return ['entrypoint', 'command'].flatMap((name) => readWords(fields.get(name)) ?? []);
 }
 
 /** A piece of a word: in single quotes, in double quotes, in `$(…)` or backticks, escaped, or plain. */
@@ -110,7 +110,7 @@ const WORD = new RegExp(`(?:${PIECE.source})+`, 'gs');
 const ESCAPES: Readonly<Partial<Record<string, string>>> = { n: '\n', t: '\t' };
 
 /** Splits a text as Compose does. Unlike a shell, it also drops each backslash inside double quotes. */
-function wordsOf(field: Field | undefined): string[] | undefined {
+function readWords(field: Field | undefined): string[] | undefined {
   if (field?.form !== 'a string') return field?.items().map((item) => item.text());
   const text = field.text();
   const stray = text.replaceAll(WORD, '').trim().at(0);
@@ -130,7 +130,7 @@ function wordsOf(field: Field | undefined): string[] | undefined {
   return (text.match(WORD) ?? []).map((word) => word.replaceAll(PIECE, unquoted));
 }
 
-function environmentOf(fields: Section, variables: Variables): Record<string, string> {
+function readEnvironment(fields: Section, variables: Variables): Record<string, string> {
   const inFiles = new Map<string, string>();
   const known: Variables = { ...variables, get: (name) => variables.get(name) ?? inFiles.get(name) };
   for (const item of fields.items('env_file')) {
@@ -139,11 +139,11 @@ function environmentOf(fields: Section, variables: Variables): Record<string, st
     if (entry.get('required')?.flag() === false && !existsSync(file)) continue;
     for (const [name, value] of readVariables(file, known, item.refuse)) inFiles.set(name, value);
   }
-  return completed([...inFiles, ...fields.assignments('environment')], variables);
+  return resolveAssignments([...inFiles, ...fields.assignments('environment')], variables);
 }
 
 /** A name without a value takes the value of that variable, or is left out if the variable is unset. */
-function completed(
+function resolveAssignments(
   assignments: [string, string | undefined][],
   variables: Variables,
 ): Record<string, string> {
@@ -154,7 +154,7 @@ function completed(
   );
 }
 
-export function restartOf({ fields, deploy }: Service): ContainerSpec['restart'] {
+export function readRestartPolicy({ fields, deploy }: Service): ContainerSpec['restart'] {
   const condition = deploy.section('restart_policy', RESTART_POLICY).get('condition');
   if (condition !== undefined)
     return condition.choice({ none: undefined, 'on-failure': 'on-failure', any: 'always' } as const);
@@ -169,17 +169,17 @@ export function restartOf({ fields, deploy }: Service): ContainerSpec['restart']
   return fields.get('restart')?.choice(policies, fields.text('restart')?.replace(/:\d+$/, '') ?? 'no');
 }
 
-function healthcheckOf(check: Section): Healthcheck {
-  const [intervalMs, timeoutMs, startPeriodMs, startIntervalMs] = [
-    'interval',
-    'timeout',
-    'start_period',
-    'start_interval',
-  ].map((name) => check.get(name)?.milliseconds());
-  return { test: testOf(check), intervalMs, timeoutMs, startPeriodMs, startIntervalMs };
+function readHealthcheck(check: Section): Healthcheck {
+  const durations = {
+    intervalMs: check.get('interval')?.milliseconds(),
+    timeoutMs: check.get('timeout')?.milliseconds(),
+    startPeriodMs: check.get('start_period')?.milliseconds(),
+    startIntervalMs: check.get('start_interval')?.milliseconds(),
+  };
+  return { test: readHealthTest(check), ...durations };
 }
 
-function testOf(check: Section): string[] | undefined {
+function readHealthTest(check: Section): string[] | undefined {
   if (check.get('disable')?.flag() === true) return ['NONE'];
   const test = check.get('test');
   if (test?.form === 'a string') return ['CMD-SHELL', test.text()];
@@ -187,10 +187,10 @@ function testOf(check: Section): string[] | undefined {
     ?.items()
     .at(0)
     ?.match(/^(CMD|CMD-SHELL|NONE)$/, 'CMD, CMD-SHELL or NONE');
-  return wordsOf(test);
+  return readWords(test);
 }
 
-function hostConfigOf(fields: Section, limits: Section): Record<string, unknown> {
+function readHostConfig(fields: Section, limits: Section): Record<string, unknown> {
   const cpus = Number(
     (limits.get('cpus') ?? fields.get('cpus'))?.match(/^(\d*\.?\d+)$/, 'a number such as 0.5')[0] ?? 0,
   );
@@ -202,7 +202,7 @@ function hostConfigOf(fields: Section, limits: Section): Record<string, unknown>
     // Faults change the CPU quota, which the engine refuses for a container that has `NanoCpus`.
     ...(cpus > 0 && { CpuPeriod: CPU_PERIOD_MICROS, CpuQuota: Math.round(cpus * CPU_PERIOD_MICROS) }),
     PidsLimit: (limits.get('pids') ?? fields.get('pids_limit'))?.integer(),
-    ShmSize: bytesOf(fields.get('shm_size')),
+    ShmSize: readBytes(fields.get('shm_size')),
     Ulimits: [...ulimits].map(([name, layers]) => {
       const limit = new Section(layers.slice(-1), { read: 'soft hard', short: 'soft' });
       return {
@@ -224,7 +224,7 @@ function hostConfigOf(fields: Section, limits: Section): Record<string, unknown>
   return Object.fromEntries(Object.entries(config).filter(([, value]) => isGiven(value)));
 }
 
-export function bytesOf(field: Field | undefined): number | undefined {
+export function readBytes(field: Field | undefined): number | undefined {
   if (field === undefined) return undefined;
   const [amount, unit] = field.match(/^(\d+(?:\.\d+)?) ?([kmgt]?)i?b?$/i, 'a size such as 512m or 2gb');
   return Math.round(Number(amount) * 1024 ** ['', 'k', 'm', 'g', 't'].indexOf(unit.toLowerCase()));

@@ -30,7 +30,7 @@ interface Source extends Context {
   readonly merged: Map<unknown, ReadonlyMap<string, Pair>>;
 }
 
-const NO_BREAK = 'found a non-breaking space; replace it with a regular space';
+const NON_BREAKING_SPACE_ERROR = 'found a non-breaking space; replace it with a regular space';
 
 /** @param refuseFile throws an error located at the field that names the file */
 export function readFields(file: string, directory: string, context: Context, refuseFile: Refuse): Field {
@@ -39,7 +39,7 @@ export function readFields(file: string, directory: string, context: Context, re
   const refuse = (offset: number, problem: string): never =>
     refuseAt(`${file}:${lines.linePos(offset).line}`)(problem);
   for (const { code, pos, message } of document.errors) {
-    if (text.slice(...pos).includes('\u00a0')) refuse(pos[0], NO_BREAK);
+    if (text.slice(...pos).includes('\u00a0')) refuse(pos[0], NON_BREAKING_SPACE_ERROR);
     refuse(
       pos[0],
       code === 'MULTIPLE_DOCS'
@@ -54,7 +54,8 @@ export function readFields(file: string, directory: string, context: Context, re
       const fail = (problem: string): never => refuse(offsetOf(node), problem);
       if (/^!(?!reset$|override$)/.test(node.tag ?? ''))
         fail('the only supported YAML tags are !reset and !override; quote a string that begins with "!"');
-      if (isScalar(node) && node.type === 'PLAIN' && /(^-?|:)\u00a0/.test(node.source ?? '')) fail(NO_BREAK);
+      if (isScalar(node) && node.type === 'PLAIN' && /(^-?|:)\u00a0/.test(node.source ?? ''))
+        fail(NON_BREAKING_SPACE_ERROR);
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
       if (!isAlias(node)) return;
       const { source: name } = node;
@@ -70,14 +71,14 @@ export function readFields(file: string, directory: string, context: Context, re
 
 const offsetOf = (node: unknown): number => (isNode(node) ? (node.range?.[0] ?? 0) : 0);
 
-/** The fields that count, of those that several files give for one place. A tag discards the earlier ones. */
+/** Of the fields that several files give for one place, returns those that no `!reset` or `!override` discards. */
 export function inForce(layers: readonly Field[]): Field[] {
   const last = layers.findLastIndex(({ tag }) => tag === '!reset' || tag === '!override');
   return layers.slice(Math.max(last, 0)).filter(({ tag }) => tag !== '!reset');
 }
 
 /** Plain values that Compose reads as a number, a flag or a date, and then spells another way. */
-const RESPELT =
+const REFORMATTED_BY_COMPOSE =
   /^(?:[-+]?0[\dxob]\w*|\+[\d.]+|-?\d*\.\d*0|-?[\d.]+e[-+]?\d+|\d+(?:_\d+)+|\d{4}-\d\d-\d\d|True|TRUE|False|FALSE)$/;
 
 export class Field {
@@ -137,7 +138,7 @@ export class Field {
 
   /** The value of a variable. The message does not quote it, because it may be a password. */
   value(): string | undefined {
-    if (RESPELT.test(this.#plain))
+    if (REFORMATTED_BY_COMPOSE.test(this.#plain))
       this.warn('this value is used as written, but Docker Compose would reformat it; quote it');
     return this.form === 'nothing' ? undefined : this.text();
   }
@@ -221,17 +222,17 @@ export class Field {
 
   /** A map's own keys override those merged by `<<`. Among merged maps, the earlier one wins. */
   #merge(written: readonly Pair[]): Map<string, Pair> {
-    const own = new Map<string, Pair>();
+    const ownPairs = new Map<string, Pair>();
     const bases: Field[] = [];
     for (const pair of written) {
       const key = this.#source.aliased.get(pair.key) ?? pair.key;
       const name =
         (isScalar(key) ? key.source : undefined) ?? this.refuse('expected a string before each ":"');
       const child = this.#child(name, pair);
-      if (own.has(name)) child.refuse('is defined twice; remove one');
+      if (ownPairs.has(name)) child.refuse('is defined twice; remove one');
       if (name === '<<') bases.push(...(child.form === 'a list' ? child.items() : [child]));
-      else own.set(name, pair);
+      else ownPairs.set(name, pair);
     }
-    return new Map([...bases.toReversed().flatMap((base) => [...base.#pairs()]), ...own]);
+    return new Map([...bases.toReversed().flatMap((base) => [...base.#pairs()]), ...ownPairs]);
   }
 }

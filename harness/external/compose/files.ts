@@ -7,7 +7,7 @@ const STANDARD_NAME = /^(docker-)?compose\.ya?ml$/;
 const EXTENSIONS = ['.override.yml', '.override.yaml'];
 
 /** The given file comes first. Later files override earlier ones. */
-export function filesOf(file: string, { variables, warnings }: Context): string[] {
+export function listComposeFiles(file: string, { variables, warnings }: Context): string[] {
   const directory = dirname(file);
   const listed = (variables.get('COMPOSE_FILE') ?? '')
     .split(variables.get('COMPOSE_PATH_SEPARATOR') ?? delimiter)
@@ -17,6 +17,7 @@ export function filesOf(file: string, { variables, warnings }: Context): string[
   const isStandard = STANDARD_NAME.test(basename(file));
   const stems = isStandard ? ['compose', 'docker-compose'] : [basename(file).replace(/\.ya?ml$/, '')];
   const found = stems.flatMap((stem) => EXTENSIONS.map((end) => join(directory, stem + end))).filter(isFile);
+  // Compose merges an override file by itself only into a file with a standard name.
   const read = found.splice(0, isStandard ? 1 : 0);
   for (const other of read) warnings.add(`${other} overrides ${basename(file)}`);
   for (const other of found)

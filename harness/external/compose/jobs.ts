@@ -1,10 +1,9 @@
 /**
- * Distinguishes jobs, which run once and end, from servers. Faults are planned before anything starts, so only the file
- * can decide. A missing port and a missing `restart` are not enough: replicas and workers often lack both, and faults
- * must strike them. A wrong guess is never silent. A job that keeps running gets a note, and a node that ends fails the
- * run.
+ * Guesses which services are jobs, which run once and exit. Faults are planned before anything starts, so the guess can
+ * use only the file. A missing port and a missing `restart` are not enough, because replicas and workers often lack
+ * both. A wrong guess is reported: a job that keeps running gets a note, and a node that exits fails the run.
  */
-import { commandOf, restartOf } from './container.ts';
+import { readCommand, readRestartPolicy } from './container.ts';
 import { listedPorts } from './network.ts';
 import type { Service } from './project.ts';
 
@@ -33,14 +32,16 @@ export function seemsToEnd(service: Service): boolean {
 
 /** Whether its name or its last command suggests a job. */
 export function soundsLikeJob(service: Service): boolean {
-  const script = commandOf(service).join(' ');
-  if (restartOf(service) === 'always' || SERVER_WORD.test(service.name) || ENDLESS.test(script)) return false;
+  const script = readCommand(service).join(' ');
+  if (readRestartPolicy(service) === 'always' || SERVER_WORD.test(service.name) || ENDLESS.test(script))
+    return false;
   const last = script.split(/&&|[;\n]/).findLast((command) => command.trim() !== '') ?? '';
-  const [program, ...rest] = last
+  const lastWords = last
     .trim()
     .replace(/^\S*sh -\w*c\s+/, '')
     .split(/\s+/);
+  const [program] = lastWords;
   // The value of an option, as in `--initial-cluster` or `--seed n1`, says nothing about the program.
-  const words = [program, ...rest].join(' ').replace(/ --\S+(?: [^-]\S*)?/g, '');
+  const words = lastWords.join(' ').replace(/ --\S+(?: [^-]\S*)?/g, '');
   return JOB_WORD.test(service.name) || program === 'sleep' || TOOL.test(program) || JOB_WORD.test(words);
 }

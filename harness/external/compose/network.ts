@@ -28,11 +28,11 @@ const NETWORK: Keys = {
 };
 const PORT_MAX = 65_535;
 /** How many ports of a range are published: each costs a process. Services still reach each other on all ports. */
-const RANGE_PUBLISHED = 16;
+const PUBLISHED_PER_RANGE_MAX = 16;
 
 /** The TCP ports that the file lists, by their number and by their name. */
 export function listedPorts({ fields }: Service): Map<string, number> {
-  return new Map([...fields.items('ports'), ...fields.items('expose')].flatMap(portsIn));
+  return new Map([...fields.items('ports'), ...fields.items('expose')].flatMap(readPortItem));
 }
 
 /** The TCP ports that the file publishes at a given port of the host. */
@@ -40,25 +40,28 @@ export function publishedPorts({ ids, fields }: Service): Omit<HostPort, 'isAdve
   const ports = fields.items('ports').flatMap((item) => {
     const port = new Section([item], PORT);
     const short = /^(?:(.*):)?([^:]*):[^:]*$/.exec(port.need('target').text());
-    const [host, range = ''] = [port.text('host_ip') ?? short?.at(1), port.text('published') ?? short?.at(2)];
+    const host = port.text('host_ip') ?? short?.at(1);
+    const range = port.text('published') ?? short?.at(2) ?? '';
     if (!/^0?$|^\d+(-\d+)?$/.test(range) || range.split('-').some((number) => Number(number) > PORT_MAX))
       item.refuse(`expected a port of the host from 1 up to ${PORT_MAX}, got "${range}"`);
     const [first, last = first] = range.split('-').map(Number) as [number, number?];
-    const inner = [...new Set(portsIn(item).map(([, number]) => number))];
+    const inner = [...new Set(readPortItem(item).map(([, number]) => number))];
     // A range of the host for one port of the container gives a port to each replica.
     const targets =
       inner.length === 1
         ? ids.map((pod) => ({ pod, inner: inner[0] }))
-        : inner.map((one) => ({ pod: ids[0], inner: one }));
+        : inner.map((number) => ({ pod: ids[0], inner: number }));
     const loopback = /^127(\.\d+){3}$/.test(host ?? '') && host !== '127.0.0.1' ? host : undefined;
+    // Without a port of the host, or with port 0, Docker picks a free one.
+    const fixedCount = first === 0 ? 0 : last - first + 1;
     return targets
-      .slice(0, first === 0 ? 0 : last - first + 1)
+      .slice(0, fixedCount)
       .map((target, index) => ({ ...target, outer: first + index, loopback, place: item.place }));
   });
   return [...new Map(ports.map((port) => [`${port.loopback}:${port.outer}`, port])).values()];
 }
 
-function portsIn(item: Field): [string, number][] {
+function readPortItem(item: Field): [string, number][] {
   const port = new Section([item], PORT);
   const [range, suffix] = port
     .need('target')
@@ -68,7 +71,7 @@ function portsIn(item: Field): [string, number][] {
     item.refuse(`expected ports from 1 up to ${PORT_MAX}, got ${range}`);
   const protocol = port.text('protocol') ?? (suffix.slice(1) || 'tcp');
   if (!item.choice({ tcp: true, udp: false, sctp: false }, protocol.toLowerCase())) return [];
-  const length = Math.min(last - first + 1, RANGE_PUBLISHED);
+  const length = Math.min(last - first + 1, PUBLISHED_PER_RANGE_MAX);
   const numbered = Array.from({ length }, (_, index): [string, number] => [
     `${first + index}`,
     first + index,
@@ -77,7 +80,7 @@ function portsIn(item: Field): [string, number][] {
   return name === undefined ? numbered : [[name, first], ...numbered];
 }
 
-export function hostNamesOf(
+export function readHostNames(
   id: NodeId,
   service: Service,
   project: Project,
@@ -90,7 +93,7 @@ export function hostNamesOf(
     name,
     fields.text('container_name') ?? `${project.name}-${name}-${ids.indexOf(id) + 1}`,
     ...links.flatMap(([linked, ...alias]) => (linked === name ? alias : [])),
-    ...attachmentsOf(service, project).flatMap(({ settings }) => settings.texts('aliases')),
+    ...readAttachments(service, project).flatMap(({ settings }) => settings.texts('aliases')),
   ];
   const extraHosts = fields.assignments('extra_hosts', /[=:]/).map(([host, address]) => {
     if (address === undefined) return fields.need('extra_hosts').refuse(`expected ${host}=address`);
@@ -104,17 +107,17 @@ export function hostNamesOf(
 }
 
 /** The networks of a service: its settings in each, and the network's definition, if the file has one. */
-export function attachmentsOf(
+export function readAttachments(
   { fields }: Service,
   project: Project,
 ): { settings: Section; network: Section | undefined }[] {
   const mode = fields.text('network_mode') ?? 'bridge';
   if (mode !== 'bridge' && mode !== 'default')
     fields.need('network_mode').refuse(`${mode} is not supported; ${ONE_NETWORK}`);
-  const named = networksOf(fields);
+  const named = readNetworks(fields);
   const place = fields.get('networks');
   const isNeighbour = (other: Service): boolean =>
-    [...networksOf(other.fields)].some(([name]) => named.has(name));
+    [...readNetworks(other.fields)].some(([name]) => named.has(name));
   if (!project.services.every(isNeighbour)) place?.ignore('separate networks');
   return [...named].map(([name, layers]) => ({
     settings: new Section(layers, ATTACHMENT),
@@ -125,7 +128,7 @@ export function attachmentsOf(
   }));
 }
 
-function networksOf(fields: Section): Map<string, Field[]> {
+function readNetworks(fields: Section): Map<string, Field[]> {
   const named = fields.named('networks');
   return named.size === 0 ? named.set('default', []) : named;
 }

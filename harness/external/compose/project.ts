@@ -9,7 +9,7 @@ import type { NodeId } from '../../node/program.ts';
 import { isFile } from '../pods/copy.ts';
 import type { Compose } from '../system.ts';
 import { type Context, type Field, inForce, readFields } from './field.ts';
-import { filesOf } from './files.ts';
+import { listComposeFiles } from './files.ts';
 import { type Keys, Section } from './section.ts';
 import { refuseAt } from './text-file.ts';
 import { type Variables, readVariables } from './variables.ts';
@@ -80,9 +80,10 @@ export class Project {
   readonly services: readonly Service[];
   readonly #context: Context;
   readonly #top: Section;
+  /** The layers of each service: one field for each file that defines it, and for each service that it extends. */
   readonly #declared: ReadonlyMap<string, readonly Field[]>;
   readonly #active: ReadonlySet<string>;
-  readonly #extended = new Map<string, Field>();
+  readonly #extendedFiles = new Map<string, Field>();
   readonly #services = new Map<string, Service>();
 
   constructor(file: string, options: Compose) {
@@ -100,8 +101,8 @@ export class Project {
     const dotEnv = join(dirname(file), '.env');
     for (const [name, value] of isFile(dotEnv) ? readVariables(dotEnv, this.variables, refuse) : [])
       if (!values.has(name)) values.set(name, value);
-    const roots = filesOf(file, this.#context).map((one) =>
-      readFields(one, dirname(file), this.#context, refuse),
+    const roots = listComposeFiles(file, this.#context).map((path) =>
+      readFields(path, dirname(file), this.#context, refuse),
     );
     this.#top = new Section(roots, FILE);
     const folder = basename(dirname(file))
@@ -111,18 +112,18 @@ export class Project {
     values.set('COMPOSE_PROJECT_NAME', this.name);
     // Refuses a missing field, and a list in place of the map.
     this.#top.need('services').entries();
-    const layersOf = (name: string): Field[] =>
+    const collectLayers = (name: string): Field[] =>
       inForce(
         roots.flatMap((root) => {
           const field = root.entry('services')?.entry(name);
-          return field === undefined ? [] : this.#layersOf([field], root);
+          return field === undefined ? [] : this.#prependBases([field], root);
         }),
       );
     const names = [...this.#top.named('services').keys()].filter((name) => !name.startsWith('x-'));
-    this.#declared = new Map(names.map((name) => [name, layersOf(name)]));
-    this.#active = this.#activeNames(options);
+    this.#declared = new Map(names.map((name) => [name, collectLayers(name)]));
+    this.#active = this.#findActiveNames(options);
     this.services = [...this.#active]
-      .map((name) => this.#service(name, []))
+      .map((name) => this.#resolveService(name, []))
       .filter(({ ids }) => ids.length > 0);
     if (this.services.length === 0)
       this.#top
@@ -153,47 +154,50 @@ export class Project {
   }
 
   /** Prepends the services that the first layer extends. */
-  #layersOf(layers: readonly Field[], root: Field): readonly Field[] {
+  #prependBases(layers: readonly Field[], root: Field): readonly Field[] {
     const field = layers[0].entry('extends');
     if (field === undefined) return layers;
     const link = new Section([field], { read: 'service file', short: 'service' });
     const file = link.get('file')?.localPath();
-    const other =
+    const baseRoot =
       file === undefined
         ? root
-        : (this.#extended.get(file) ?? readFields(file, dirname(file), this.#context, field.refuse));
-    if (file !== undefined) this.#extended.set(file, other);
-    const [name, services] = [link.need('service').text(), other.entry('services')];
+        : this.#extendedFiles.getOrInsertComputed(file, () =>
+            readFields(file, dirname(file), this.#context, field.refuse),
+          );
+    const name = link.need('service').text();
+    const services = baseRoot.entry('services');
     const base =
       services?.entry(name) ??
       field.refuse(notAmong('services', name, services?.entries().map(([key]) => key) ?? []));
     if (layers.some(({ place }) => place === base.place))
       field.refuse('the service extends itself; break the cycle');
-    return this.#layersOf([base, ...layers], other);
+    return this.#prependBases([base, ...layers], baseRoot);
   }
 
-  #activeNames({ profiles, strike = [], clients = [] }: Compose): Set<string> {
-    const profilesOf = (layers: readonly Field[]): string[] =>
+  #findActiveNames({ profiles, strike = [], clients = [] }: Compose): Set<string> {
+    const readProfiles = (layers: readonly Field[]): string[] =>
       inForce(layers.flatMap((layer) => layer.entry('profiles') ?? [])).flatMap((field) =>
         field.items().map((item) => item.text()),
       );
-    const known = [...new Set([...this.#declared.values()].flatMap(profilesOf))];
+    const known = [...new Set([...this.#declared.values()].flatMap(readProfiles))];
     for (const name of profiles ?? [])
       if (name !== '*' && !known.includes(name))
         refuseAt('system.profiles')(notAmong('profiles', name, known));
     const wanted = profiles ?? this.variables.get('COMPOSE_PROFILES')?.split(/\s*,\s*/) ?? [];
-    const isWanted = (own: string[]): boolean =>
-      own.length === 0 || wanted.some((one) => one === '*' || own.includes(one));
+    const isWanted = (serviceProfiles: string[]): boolean =>
+      serviceProfiles.length === 0 ||
+      wanted.some((profile) => profile === '*' || serviceProfiles.includes(profile));
     const named = [...strike, ...clients];
     return new Set(
       [...this.#declared].flatMap(([name, layers]) =>
-        named.includes(name) || isWanted(profilesOf(layers)) ? name : [],
+        named.includes(name) || isWanted(readProfiles(layers)) ? name : [],
       ),
     );
   }
 
   /** @param waiting the chain of services that depend on this one, the outermost first */
-  #service(name: string, waiting: readonly string[]): Service {
+  #resolveService(name: string, waiting: readonly string[]): Service {
     const known = this.#services.get(name);
     if (known !== undefined) return known;
     const fields = new Section(this.#declared.get(name) ?? [], SERVICE);
@@ -202,16 +206,16 @@ export class Project {
         'expected a name of letters, digits, ".", "_" and "-" that begins with a letter or a digit',
       );
     const deploy = fields.section('deploy', DEPLOY);
-    const ids = idsOf(name, fields.get('scale') ?? deploy.get('replicas'));
+    const ids = nameReplicas(name, fields.get('scale') ?? deploy.get('replicas'));
     const taken = ids.find((id) => id !== name && this.#active.has(id));
     if (taken !== undefined)
       fields.refuse(`its replica ${taken} has the name of another service; rename one`);
-    const service = { name, ids, fields, deploy, needs: this.#needsOf(fields, [...waiting, name]) };
+    const service = { name, ids, fields, deploy, needs: this.#readDependencies(fields, [...waiting, name]) };
     this.#services.set(name, service);
     return service;
   }
 
-  #needsOf(fields: Section, waiting: readonly string[]): Dependency[] {
+  #readDependencies(fields: Section, waiting: readonly string[]): Dependency[] {
     const find = (name: string, place: Field | Section): Service => {
       if (!this.#declared.has(name)) place.refuse(notAmong('services', name, [...this.#declared.keys()]));
       if (!this.#active.has(name))
@@ -219,27 +223,27 @@ export class Project {
       const cycle = waiting.includes(name) ? [...waiting.slice(waiting.indexOf(name)), name] : undefined;
       if (cycle !== undefined)
         place.refuse(`services wait for each other (${cycle.join(' → ')}); break the cycle`);
-      return this.#service(name, waiting);
+      return this.#resolveService(name, waiting);
     };
     const linked = fields.items('links').map((link) => find(link.text().split(':')[0], link));
     const awaited = [...fields.named('depends_on')]
-      .map(([name, layers]) => [name, dependencyOf(layers)] as const)
-      .filter(([name, how]) => this.#active.has(name) || how.get('required')?.flag() !== false)
-      .map(([name, how]) => ({
-        service: find(name, how),
-        until: how.get('condition')?.choice(CONDITIONS) ?? 'started',
+      .map(([name, layers]) => [name, readDependency(layers)] as const)
+      .filter(([name, settings]) => this.#active.has(name) || settings.get('required')?.flag() !== false)
+      .map(([name, settings]) => ({
+        service: find(name, settings),
+        until: settings.get('condition')?.choice(CONDITIONS) ?? 'started',
       }));
     return [...linked.map((service) => ({ service, until: 'started' as const })), ...awaited];
   }
 }
 
 /** A name in a list stands for the default settings, so it replaces earlier ones. */
-function dependencyOf(layers: readonly Field[]): Section {
+function readDependency(layers: readonly Field[]): Section {
   const listed = layers.findLastIndex(({ form }) => form === 'a string');
   return new Section(layers.slice(Math.max(listed, 0)), DEPENDENCY);
 }
 
-function idsOf(name: string, replicas: Field | undefined): NodeId[] {
+function nameReplicas(name: string, replicas: Field | undefined): NodeId[] {
   const count = replicas?.integer() ?? 1;
   if (count < 0 || count > LIMITS.replicas.most)
     replicas?.refuse(`expected 0 to ${LIMITS.replicas.words}, got ${count}`);

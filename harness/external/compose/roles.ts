@@ -1,5 +1,5 @@
 /**
- * The role of each service in a test: whether faults strike it, whether clients talk to it, and which names its ports
+ * The role of each service in a test: whether faults affect it, whether clients talk to it, and which names its ports
  * have. A compose file says none of this, so the options do, and the defaults follow what the file suggests.
  */
 import type { NodeId } from '../../node/program.ts';
@@ -20,21 +20,21 @@ interface Roles {
   readonly roles: readonly PlacedRole[];
 }
 
-const numbersOf = (service: Service): number[] => [...listedPorts(service).values()];
-const idsOf = (services: readonly Service[]): NodeId[] => services.flatMap(({ ids }) => ids);
+const listPortNumbers = (service: Service): number[] => [...listedPorts(service).values()];
+const listIds = (services: readonly Service[]): NodeId[] => services.flatMap(({ ids }) => ids);
 
-export function rolesOf(services: readonly Service[], options: Compose): Roles {
+export function assignRoles(services: readonly Service[], options: Compose): Roles {
   const awaited = services.flatMap(({ needs }) => needs.filter(({ until }) => until === 'completed'));
-  const lasting = services.filter((one) => !awaited.some(({ service }) => service === one));
+  const lasting = services.filter((candidate) => !awaited.some(({ service }) => service === candidate));
   const find = (option: string, name: string): readonly NodeId[] => {
     const refuse = refuseAt(`system.${option}`);
     const service =
-      services.find((one) => one.name === name || one.ids.includes(name)) ??
+      services.find((candidate) => candidate.name === name || candidate.ids.includes(name)) ??
       refuse(
         notAmong(
           'services',
           name,
-          services.map((one) => one.name),
+          services.map((candidate) => candidate.name),
         ),
       );
     if (!lasting.includes(service))
@@ -46,18 +46,21 @@ export function rolesOf(services: readonly Service[], options: Compose): Roles {
   const given = (option: 'strike' | 'clients'): NodeId[] | undefined =>
     options[option] && [...new Set(options[option].flatMap((name) => find(option, name)))];
   const servers = lasting.filter(
-    (one) => !seemsToEnd(one) || given('clients')?.some((id) => one.ids.includes(id)) === true,
+    (candidate) =>
+      !seemsToEnd(candidate) || given('clients')?.some((id) => candidate.ids.includes(id)) === true,
   );
-  const nodes = given('strike') ?? idsOf(servers.length > 0 ? servers : lasting);
+  const nodes = given('strike') ?? listIds(servers.length > 0 ? servers : lasting);
   const entries =
-    given('clients') ?? idsOf(defaultEntries(lasting, nodes, Object.values(options.ports ?? {}).at(0)));
-  const ending = services.filter((one) => !lasting.includes(one) || seemsToEnd(one) || soundsLikeJob(one));
-  const jobs = idsOf(ending).filter((id) => !nodes.includes(id) && !entries.includes(id));
+    given('clients') ?? listIds(defaultEntries(lasting, nodes, Object.values(options.ports ?? {}).at(0)));
+  const ending = services.filter(
+    (candidate) => !lasting.includes(candidate) || seemsToEnd(candidate) || soundsLikeJob(candidate),
+  );
+  const jobs = listIds(ending).filter((id) => !nodes.includes(id) && !entries.includes(id));
   const { protocols = {} } = options;
   for (const name of Object.keys(protocols))
     if (
       !find('protocols', name).every((id) => nodes.includes(id)) ||
-      !lasting.some((one) => one.name === name)
+      !lasting.some((candidate) => candidate.name === name)
     )
       refuseAt('system.protocols')(`expected a service whose replicas are all in system.strike, got ${name}`);
   const roles = lasting
@@ -76,15 +79,17 @@ function defaultEntries(
   nodes: readonly NodeId[],
   port: number | undefined,
 ): Service[] {
-  const isStruck = ({ ids }: Service): boolean => ids.some((id) => nodes.includes(id));
-  const signs: ((service: Service) => boolean)[] = [
-    (service) => port !== undefined && numbersOf(service).includes(port),
-    (service) => port !== undefined || numbersOf(service).length > 0,
-    isStruck,
+  const hasNodes = ({ ids }: Service): boolean => ids.some((id) => nodes.includes(id));
+  const clues: ((service: Service) => boolean)[] = [
+    (service) => port !== undefined && listPortNumbers(service).includes(port),
+    (service) => port !== undefined || listPortNumbers(service).length > 0,
+    hasNodes,
   ];
-  const likely = signs.reduce((left, sign) => (left.some(sign) ? left.filter(sign) : left), [...services]);
+  // Each clue narrows the candidates, unless it would rule out all of them.
+  const likely = clues.reduce((left, clue) => (left.some(clue) ? left.filter(clue) : left), [...services]);
+  // A service on which no other candidate depends is probably in front of the others.
   const inFront = likely.filter(
-    (one) => !likely.some(({ needs }) => needs.some(({ service }) => service === one)),
+    (candidate) => !likely.some(({ needs }) => needs.some(({ service }) => service === candidate)),
   );
   const published = inFront.filter(({ fields }) => fields.items('ports').length > 0);
   const names = likely.map(({ name }) => name);
@@ -99,7 +104,7 @@ function defaultEntries(
 
 /** Whether the services list a common port. Where none lists any, they must run the same image. */
 function areAlike(services: readonly Service[]): boolean {
-  const lists = services.map(numbersOf);
+  const lists = services.map(listPortNumbers);
   if (lists.flat().length === 0)
     return new Set(services.map(({ fields }) => fields.text('image'))).size === 1;
   return lists[0].some((number) => lists.every((list) => list.includes(number)));
@@ -109,14 +114,20 @@ function areAlike(services: readonly Service[]): boolean {
  * The ports of a service by name. A name from the options applies if the service lists its number, or if clients talk
  * to the service. Ports that are both named and listed come first, because the program surely listens there.
  */
-export function portsOf(
+export function namePorts(
   service: Service,
   isEntry: boolean,
   names: Compose['ports'] = {},
 ): Map<string, number> {
   const listed = listedPorts(service);
-  const own = Object.entries(names).filter(([, number]) => numbersOf(service).includes(number));
-  const ports = new Map([...own, ...listed, ...(isEntry ? Object.entries(names) : own)]);
+  const namedAndListed = Object.entries(names).filter(([, number]) =>
+    listPortNumbers(service).includes(number),
+  );
+  const ports = new Map([
+    ...namedAndListed,
+    ...listed,
+    ...(isEntry ? Object.entries(names) : namedAndListed),
+  ]);
   if (isEntry && ports.size === 0)
     service.fields.refuse(
       'clients need a TCP port on this service; list one under expose, or name one in system.ports',

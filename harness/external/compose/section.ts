@@ -17,6 +17,8 @@ export interface Keys {
   readonly short?: string;
 }
 
+type Assignment = [name: string, value: string | undefined];
+
 const namesIn = (text = ''): string[] => text.match(/\S+/g) ?? [];
 
 export class Section {
@@ -43,9 +45,10 @@ export class Section {
 
   /** The field of this name from every layer that sets it, in the order of the layers. */
   all(name: string): Field[] {
-    const fields = this.#layers.flatMap((layer) =>
-      this.#isShort(layer) ? (name === this.#short ? layer : []) : (layer.entry(name) ?? []),
-    );
+    const fields = this.#layers.flatMap((layer) => {
+      if (this.#isShort(layer)) return name === this.#short ? layer : [];
+      return layer.entry(name) ?? [];
+    });
     return inForce(fields).filter((field) => field.form !== 'nothing');
   }
 
@@ -78,36 +81,39 @@ export class Section {
   /** A list of names, or a map from names to their settings. Returns the layers of each name. */
   named(name: string): Map<string, Field[]> {
     const layers = new Map<string, Field[]>();
-    for (const field of this.all(name))
-      for (const [key, value] of field.form === 'a map'
-        ? field.entries()
-        : field.items().map((item) => [item.text(), item] as const))
-        layers.set(key, inForce([...(layers.get(key) ?? []), value]));
+    for (const field of this.all(name)) {
+      const entries =
+        field.form === 'a map' ? field.entries() : field.items().map((item) => [item.text(), item] as const);
+      for (const [key, value] of entries) layers.set(key, inForce([...(layers.get(key) ?? []), value]));
+    }
     return new Map([...layers].filter(([, fields]) => fields.length > 0));
   }
 
   /** A list of `NAME=value`, or a map. A name alone has no value. */
-  assignments(name: string, separator = /=/): [string, string | undefined][] {
-    return this.all(name).reduce((earlier: [string, string | undefined][], field) => {
-      if (field.form === 'a map') {
-        const entries = field.entries().filter(([, value]) => value.tag !== '!reset');
-        const kept = earlier.filter(([key]) => field.entry(key)?.tag !== '!reset');
-        return [...kept, ...entries.map(([key, value]): (typeof earlier)[number] => [key, value.value()])];
-      }
+  assignments(name: string, separator = /=/): Assignment[] {
+    let assignments: Assignment[] = [];
+    for (const field of this.all(name)) {
       if (field.form === 'a string')
         field.refuse('expected lines of "- NAME=value" or of "NAME: value", got a string');
-      const listed = field.items().map((item): (typeof earlier)[number] => {
-        const text = item.text();
-        const at = text.search(separator);
-        return at === -1 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
-      });
-      return [...earlier, ...listed];
-    }, []);
+      if (field.form === 'a map') {
+        assignments = assignments.filter(([key]) => field.entry(key)?.tag !== '!reset');
+        for (const [key, value] of field.entries())
+          if (value.tag !== '!reset') assignments.push([key, value.value()]);
+      } else {
+        for (const item of field.items()) assignments.push(splitAssignment(item.text(), separator));
+      }
+    }
+    return assignments;
   }
 
   #isShort(layer: Field): boolean {
     return this.#short !== undefined && layer.form === 'a string';
   }
+}
+
+function splitAssignment(text: string, separator: RegExp): Assignment {
+  const at = text.search(separator);
+  return at === -1 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }
 
 /** Whether the field turns its feature off, as `privileged: false` does. */

@@ -13,7 +13,7 @@ import { learnSecretFile } from '../../base/secrets/variables.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { ContainerSpec, Mount, Permissions } from '../pods/spec.ts';
-import { bytesOf } from './container.ts';
+import { readBytes } from './container.ts';
 import type { Field } from './field.ts';
 import type { Project } from './project.ts';
 import { type Keys, Section } from './section.ts';
@@ -69,17 +69,17 @@ export class Volumes {
   constructor(project: Project) {
     this.#project = project;
     for (const { item, type, source, readOnly } of project.services.flatMap(({ fields }) =>
-      volumesOf(fields),
+      readVolumes(fields),
     ))
       if (type === 'bind' && !readOnly) this.#copied.set(item.localPath(source), item);
     for (const [path, item] of this.#copied) if (existsSync(path)) requireCopyable(path, item);
   }
 
   storageOf(id: NodeId, fields: Section): Storage {
-    const volumes = volumesOf(fields);
+    const volumes = readVolumes(fields);
     const grants = [
-      ...this.#grants(fields, 'secrets', '/run/secrets'),
-      ...this.#grants(fields, 'configs', '/'),
+      ...this.#readGrants(fields, 'secrets', '/run/secrets'),
+      ...this.#readGrants(fields, 'configs', '/'),
     ];
     const mounts = volumes.filter(({ type }) => type !== 'tmpfs').map((volume) => this.#mount(id, volume));
     const tmpfs = volumes
@@ -90,8 +90,10 @@ export class Volumes {
     for (const [path, content] of grants)
       if ('text' in content) {
         const { text, ...rest } = content;
-        [files[path], permissions[path]] = [text, rest];
+        files[path] = text;
+        permissions[path] = rest;
       } else mounts.push(content);
+    // Copied mounts and files with inline content are both written into the container, which `read_only` forbids.
     const copied =
       mounts.find((mount) => mount.type === 'copy' && existsSync(mount.source))?.target ??
       Object.keys(files).at(0);
@@ -102,7 +104,7 @@ export class Volumes {
   }
 
   #mount(id: NodeId, { item, type, source, target, readOnly, needsSource }: Volume): Mount {
-    if (source === undefined) return { type: 'volume', name: nameFor(`${id}:${target}`), target, readOnly };
+    if (source === undefined) return { type: 'volume', name: hashName(`${id}:${target}`), target, readOnly };
     if (type === 'volume') {
       const driver = this.#project.definition('volumes', source, VOLUME, item).get('driver');
       driver?.match(/^local$/, 'local, the only driver that is supported');
@@ -117,18 +119,20 @@ export class Volumes {
     const isEmpty = !existsSync(path) && needsSource !== true;
     if (isEmpty && readOnly && !this.#copied.has(path))
       item.warn(`${path} does not exist, so the mount is an empty directory`);
-    if (isEmpty || this.#copied.has(path)) return { type: 'copy', name: nameFor(path), source: path, target };
-    return { type: 'bind', source: requirePlain(path, item), target };
+    if (isEmpty || this.#copied.has(path))
+      return { type: 'copy', name: hashName(path), source: path, target };
+    return { type: 'bind', source: requireFileOrDirectory(path, item), target };
   }
 
   /** The text or the file of each secret or config, by its path in the container. */
-  #grants(fields: Section, kind: 'secrets' | 'configs', directory: string): Map<string, Content | Mount> {
+  #readGrants(fields: Section, kind: 'secrets' | 'configs', directory: string): Map<string, Content | Mount> {
     const grants = fields.items(kind).map((item): [string, Content | Mount] => {
       const grant = new Section([item], GRANT);
       const name = grant.need('source').text();
       const target = posix.resolve(directory, grant.text('target') ?? name);
       const definition = this.#project.definition(kind, name, CONTENT, item);
-      const [content, variable] = [definition.get('content'), definition.text('environment')];
+      const content = definition.get('content');
+      const variable = definition.text('environment');
       const text =
         content?.text() ??
         (variable &&
@@ -145,18 +149,20 @@ export class Volumes {
           'mode, uid and gid are ignored: as in Docker Compose, the mounted file keeps its own mode and owner',
         );
       const file = definition.need('file');
-      return [target, { type: 'bind', source: requirePlain(file.localPath(), file), target }];
+      return [target, { type: 'bind', source: requireFileOrDirectory(file.localPath(), file), target }];
     });
     return new Map(grants);
   }
 }
 
-const nameFor = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);
+const hashName = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);
 
 /** If two mounts have the same path, the later one wins. */
-function volumesOf(fields: Section): Volume[] {
+function readVolumes(fields: Section): Volume[] {
   const volumes = [
-    ...fields.items('volumes').map((item) => (item.form === 'a map' ? longForm(item) : shortForm(item))),
+    ...fields
+      .items('volumes')
+      .map((item) => (item.form === 'a map' ? readLongForm(item) : readShortForm(item))),
     ...fields.items('tmpfs').map((item): Volume => {
       const [target, options] = item.match(/^([^:]+):?(.*)$/, 'a path');
       return {
@@ -172,7 +178,7 @@ function volumesOf(fields: Section): Volume[] {
   return [...new Map(volumes.map((volume) => [volume.target, volume])).values()];
 }
 
-function shortForm(item: Field): Volume {
+function readShortForm(item: Field): Volume {
   const parts = item.match(/^([^:]+(?::[^:]+){0,2})$/, 'source:/path or source:/path:ro')[0].split(':');
   const source = parts.length === 1 ? undefined : parts.shift();
   const target = containerPath(item, parts[0]);
@@ -188,7 +194,7 @@ function shortForm(item: Field): Volume {
   };
 }
 
-function longForm(item: Field): Volume {
+function readLongForm(item: Field): Volume {
   const mount = new Section([item], MOUNT);
   const type = mount.need('type').choice({ volume: 'volume', bind: 'bind', tmpfs: 'tmpfs' } as const);
   const source = mount.text('source');
@@ -196,7 +202,7 @@ function longForm(item: Field): Volume {
   mount.section('volume', VOLUME_OPTIONS);
   const tmpfs = mount.section('tmpfs', { read: 'size mode' });
   const mode = tmpfs.get('mode')?.mode().toString(8);
-  const options = Object.entries({ size: bytesOf(tmpfs.get('size')), mode })
+  const options = Object.entries({ size: readBytes(tmpfs.get('size')), mode })
     .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`))
     .join(',');
   const readOnly = mount.get('read_only')?.flag() === true;
@@ -210,7 +216,7 @@ export function containerPath(field: Field, text = field.text()): string {
 }
 
 /** Through a socket or a device, a program can change this machine even where the mount is read-only. */
-function requirePlain(path: string, field: Field): string {
+function requireFileOrDirectory(path: string, field: Field): string {
   if (!existsSync(path)) field.refuse(`there is no file or directory ${path}`);
   const stats = statSync(path);
   if (!stats.isFile() && !stats.isDirectory())
@@ -221,13 +227,13 @@ function requirePlain(path: string, field: Field): string {
 }
 
 function requireCopyable(source: string, item: Field): void {
-  const left = [realpathSync(requirePlain(source, item))];
+  const unvisited = [realpathSync(requireFileOrDirectory(source, item))];
   let bytes = 0;
   try {
-    for (let path = left.pop(); path !== undefined; path = left.pop()) {
+    for (let path = unvisited.pop(); path !== undefined; path = unvisited.pop()) {
       const stats = lstatSync(path);
       if (stats.isFile()) accessSync(path, constants.R_OK);
-      if (stats.isDirectory()) for (const name of readdirSync(path)) left.push(join(path, name));
+      if (stats.isDirectory()) for (const name of readdirSync(path)) unvisited.push(join(path, name));
       bytes += stats.size;
       if (bytes > LIMITS.mountCopy.most) throw new Error(`it has more than ${LIMITS.mountCopy.words}`);
     }

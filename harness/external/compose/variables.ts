@@ -13,7 +13,8 @@ export interface Variables {
 
 export function interpolate(text: string, variables: Variables, refuse: Refuse): string {
   const dollar = /\$(\$|\{|[A-Za-z_]\w*)/g;
-  let [result, done] = ['', 0];
+  let result = '';
+  let copiedUpTo = 0;
   for (let found = dollar.exec(text); found !== null; found = dollar.exec(text)) {
     let [, expression] = found;
     if (expression === '{') {
@@ -23,18 +24,23 @@ export function interpolate(text: string, variables: Variables, refuse: Refuse):
       dollar.lastIndex = end + 1;
     }
     result +=
-      text.slice(done, found.index) + (found[0] === '$$' ? '$' : evaluate(expression, variables, refuse));
-    done = dollar.lastIndex;
+      text.slice(copiedUpTo, found.index) +
+      (found[0] === '$$' ? '$' : evaluate(expression, variables, refuse));
+    copiedUpTo = dollar.lastIndex;
   }
-  return result + text.slice(done);
+  return result + text.slice(copiedUpTo);
 }
 
 /** Finds the end of a `${…}`, whose default may contain braces. If they are unbalanced, the last one ends it. */
 function closingBrace(text: string, from: number): number | undefined {
   let last: number | undefined;
-  for (let [at, depth] = [from, 1]; at < text.length && depth > 0; at++) {
+  let depth = 1;
+  for (let at = from; at < text.length && depth > 0; at++) {
     if (text[at] === '{') depth++;
-    if (text[at] === '}') [last, depth] = [at, depth - 1];
+    if (text[at] === '}') {
+      last = at;
+      depth--;
+    }
   }
   return last;
 }

@@ -17,9 +17,9 @@ const TOKEN = /(?<![^\s,:[{])(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')|(?<=\s)#[^\n]*
 export function parseYaml(text: string): Parsed {
   let parsed = parse(text);
   for (let repairs = 0; repairs < REPAIRS_MAX && parsed.document.errors.length > 0; repairs++) {
-    const start = openerBefore(parsed.document, parsed.document.errors[0].pos[0]);
+    const start = findOpenerBefore(parsed.document, parsed.document.errors[0].pos[0]);
     if (start === undefined) break;
-    const end = endOf(text, start);
+    const end = findCloser(text, start);
     const indent = ' '.repeat(parsed.lines.linePos(start).col);
     const head = text.slice(0, start) + text.slice(start, end).replaceAll(/\n[ \t]*/g, `\n${indent}`);
     text = head + text.slice(end);
@@ -39,7 +39,7 @@ function parse(text: string): Parsed {
 }
 
 /** The offset of the last outermost bracket or quote that opens before this offset. */
-function openerBefore(document: Document, offset: number): number | undefined {
+function findOpenerBefore(document: Document, offset: number): number | undefined {
   let last: number | undefined;
   visit(document, {
     Value(_, node) {
@@ -53,7 +53,7 @@ function openerBefore(document: Document, offset: number): number | undefined {
 }
 
 /** The offset after the bracket or quote that closes the one at `start`. If none does, `start` itself. */
-function endOf(text: string, start: number): number {
+function findCloser(text: string, start: number): number {
   let depth = 0;
   for (const { 0: token, index } of text.slice(start).matchAll(TOKEN)) {
     if (token === '[' || token === '{') depth++;

@@ -3,8 +3,8 @@
  * it stays idle after the run, and later runs use it again.
  */
 import { UsageError } from '../../base/errors.ts';
-import { tablesOf } from './agent.ts';
-import { type ContainerStatus, type Pod, ipsOf, isLive, stateWords } from './pod.ts';
+import { listFirewallPrograms } from './agent.ts';
+import { type ContainerStatus, type Pod, ipsOf, isLive, describeState } from './pod.ts';
 import type { SelectedPods } from './watch.ts';
 
 const PREFIX = 'splitbrain-';
@@ -15,7 +15,7 @@ const END_MS = 10_000;
 const IMAGE_TROUBLE = /Image|Registry/;
 
 /** Ends at once if the image is unfit, so that every such container that runs can be used. */
-const IDLE = `for tool in $* nc timeout head grep sed; do
+const IDLE_SCRIPT = `for tool in $* nc timeout head grep sed; do
   command -v $tool > /dev/null || { echo "the image has no $tool"; exit 1; }
 done
 for table; do $table -w -S INPUT > /dev/null || exit 1; done
@@ -30,13 +30,13 @@ const SECURITY = {
 };
 
 /** The name of splitbrain's container in this pod, if one runs. */
-export function agentContainerOf(pod: Pod | undefined): string | undefined {
-  const all = pod?.status.ephemeralContainerStatuses ?? [];
-  return all.find(({ name, state }) => name.startsWith(PREFIX) && state.running !== undefined)?.name;
+export function findAgentContainer(pod: Pod | undefined): string | undefined {
+  const statuses = pod?.status.ephemeralContainerStatuses ?? [];
+  return statuses.find(({ name, state }) => name.startsWith(PREFIX) && state.running !== undefined)?.name;
 }
 
 /** Whether an earlier run has added a container to this pod, and so may have left rules. */
-export function wasEntered(pod: Pod | undefined): boolean {
+export function hasAgentContainer(pod: Pod | undefined): boolean {
   return pod?.spec.ephemeralContainers?.some(({ name }) => name.startsWith(PREFIX)) === true;
 }
 
@@ -56,7 +56,7 @@ export async function addAgentContainer(
   const { ok, reason } = await pods.addContainer(pod, {
     name,
     image,
-    command: ['sh', '-c', IDLE, 'sh', ...tablesOf(ipsOf(pod))],
+    command: ['sh', '-c', IDLE_SCRIPT, 'sh', ...listFirewallPrograms(ipsOf(pod))],
     securityContext: SECURITY,
     imagePullPolicy: 'IfNotPresent',
     terminationMessagePolicy: 'FallbackToLogsOnError',
@@ -67,15 +67,16 @@ export async function addAgentContainer(
         `${reason.includes('PodSecurity') ? 'Give the namespace the Pod Security level privileged' : 'Allow it'}, ` +
         'or use --nemesis kill',
     );
-  const state = (): ContainerStatus['state'] => stateOf(pods, pod, name);
+  const state = (): ContainerStatus['state'] => findState(pods, pod, name);
   const isDecided = (): boolean => {
-    const [now, { running, terminated, waiting }] = [pods.get(pod.metadata.uid), state()];
-    if (now === undefined || !isLive(now)) return true;
+    const current = pods.get(pod.metadata.uid);
+    const { running, terminated, waiting } = state();
+    if (current === undefined || !isLive(current)) return true;
     return (running ?? terminated) !== undefined || IMAGE_TROUBLE.test(waiting?.reason ?? '');
   };
   await pods.until(isDecided, START_MS, signal);
   if (state().running !== undefined) return name;
-  throw unfit(pod, image, state());
+  throw createImageError(pod, image, state());
 }
 
 /** Call it if a container cannot be used. One with an unfit image may seem to run for a moment before it ends. */
@@ -85,20 +86,21 @@ export async function requireFitImage(
   { name, image }: { readonly name: string; readonly image: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const state = (): ContainerStatus['state'] => stateOf(pods, pod, name);
+  const state = (): ContainerStatus['state'] => findState(pods, pod, name);
   await pods.until(() => state().running === undefined, END_MS, signal);
-  if (state().terminated?.exitCode === 1) throw unfit(pod, image, state());
+  if (state().terminated?.exitCode === 1) throw createImageError(pod, image, state());
 }
 
-function stateOf(pods: SelectedPods, { metadata }: Pod, name: string): ContainerStatus['state'] {
+function findState(pods: SelectedPods, { metadata }: Pod, name: string): ContainerStatus['state'] {
   return (
-    pods.get(metadata.uid)?.status.ephemeralContainerStatuses?.find((one) => one.name === name)?.state ?? {}
+    pods.get(metadata.uid)?.status.ephemeralContainerStatuses?.find((status) => status.name === name)
+      ?.state ?? {}
   );
 }
 
-function unfit(pod: Pod, image: string, state: ContainerStatus['state']): UsageError {
+function createImageError(pod: Pod, image: string, state: ContainerStatus['state']): UsageError {
   return new UsageError(
-    `system.partitionImage: ${image} does not run in the pod ${pod.metadata.name} (${stateWords(state)}). ` +
+    `system.partitionImage: ${image} does not run in the pod ${pod.metadata.name} (${describeState(state)}). ` +
       'Name an image that the cluster can pull, with sh, iptables and nc',
   );
 }

@@ -14,7 +14,7 @@ import type { Kubectl } from '../../platform/kubectl.ts';
 
 /** The shell gives up after this much silence. */
 export const SILENCE_MS = 30_000;
-const BEAT_MS = 5000;
+const HEARTBEAT_MS = 5000;
 const ANSWER_MS = 20_000;
 
 /** Arguments: the run's name, and the programs for the pod's kinds of addresses. Each answer ends in `= <status>`. */
@@ -57,7 +57,7 @@ export interface AgentPlace {
 }
 
 /** The programs that make rules for these addresses. */
-export function tablesOf(ips: readonly string[]): string[] {
+export function listFirewallPrograms(ips: readonly string[]): string[] {
   return [...new Set(ips.map((ip) => (isIPv6(ip) ? 'ip6tables' : 'iptables')))];
 }
 
@@ -69,20 +69,20 @@ export class Agent {
   readonly #end = new AbortController();
   readonly #inTurn = oneAtATime();
   readonly #input = Promise.withResolvers<NodeJS.WritableStream>();
-  #hear: (line: string) => void = () => undefined;
+  #onLine: (line: string) => void = () => undefined;
   #rules: ReadonlyMap<string, Treatment> = new Map();
 
   constructor(kubectl: Kubectl, { pod, container, ips, run }: AgentPlace) {
     this.#pod = pod;
-    this.#tables = tablesOf(ips);
+    this.#tables = listFirewallPrograms(ips);
     const shell = ['sh', '-c', SCRIPT, 'sh', run, ...this.#tables];
     const args = ['exec', pod, `--container=${container}`, '--stdin', '--', ...shell];
-    const beat = setInterval(() => void this.#ask(['true']).catch(() => undefined), BEAT_MS);
+    const heartbeat = setInterval(() => void this.#runCommand(['true']).catch(() => undefined), HEARTBEAT_MS);
     this.ended = kubectl
-      .follow(args, (line) => this.#hear(line), this.#end.signal, this.#input.resolve)
+      .follow(args, (line) => this.#onLine(line), this.#end.signal, this.#input.resolve)
       .then(({ reason }) => reason)
       .finally(() => {
-        clearInterval(beat);
+        clearInterval(heartbeat);
         this.#end.abort();
       });
   }
@@ -93,35 +93,39 @@ export class Agent {
 
   /** Removes the chains of dead runs. Tells whether there were any, and whether a live run has one. */
   async clean(): Promise<{ readonly removed: boolean; readonly isBusy: boolean }> {
-    const lines = await this.#ask(['clean']);
+    const lines = await this.#runCommand(['clean']);
     return { removed: lines.includes('removed'), isBusy: lines.includes('busy') };
   }
 
   async open(): Promise<void> {
-    await this.#ask(['open']);
+    await this.#runCommand(['open']);
   }
 
   /** Makes these the only rules of the chain. A new rule is in place before the old one goes. */
   async treat(wanted: ReadonlyMap<string, Treatment>): Promise<void> {
     const changes = [
-      ...[...wanted].filter(([ip, how]) => this.#rules.get(ip) !== how).map((rule) => ['-A', ...rule]),
-      ...[...this.#rules].filter(([ip, how]) => wanted.get(ip) !== how).map((rule) => ['-D', ...rule]),
+      ...[...wanted]
+        .filter(([ip, treatment]) => this.#rules.get(ip) !== treatment)
+        .map((rule) => ['-A', ...rule]),
+      ...[...this.#rules]
+        .filter(([ip, treatment]) => wanted.get(ip) !== treatment)
+        .map((rule) => ['-D', ...rule]),
     ];
     for (const table of this.#tables) {
-      const own = changes.filter(([, ip]) => tablesOf([ip]).includes(table));
-      if (own.length > 0) await this.#ask(['change', table, ...own.flat()]);
+      const tableChanges = changes.filter(([, ip]) => listFirewallPrograms([ip]).includes(table));
+      if (tableChanges.length > 0) await this.#runCommand(['change', table, ...tableChanges.flat()]);
     }
     this.#rules = wanted;
   }
 
   /** Begins a TCP connection to each address, and does not wait for it. */
   async knock(port: number, ips: readonly string[]): Promise<void> {
-    await this.#ask(['knock', String(port), ...ips]);
+    await this.#runCommand(['knock', String(port), ...ips]);
   }
 
   /** The packets that each rule has met, by treatment and address: `DROP 10.0.0.7`. */
   async count(): Promise<Map<string, number>> {
-    const rules = (await this.#ask(['count'])).filter((line) => line.startsWith('-A '));
+    const rules = (await this.#runCommand(['count'])).filter((line) => line.startsWith('-A '));
     const field = (rule: string, flag: string): string =>
       rule.split(` ${flag} `).at(1)?.split(/[ /]/)[0] ?? '';
     return new Map(
@@ -131,9 +135,9 @@ export class Agent {
 
   /** Removes the chain, and ends the shell. Rejects if the chain may still be there. */
   async close(): Promise<void> {
-    await this.#ask(['close']);
+    await this.#runCommand(['close']);
     (await this.#input.promise).end();
-    await within(BEAT_MS, this.ended).catch(() => this.abandon());
+    await within(HEARTBEAT_MS, this.ended).catch(() => this.abandon());
   }
 
   /** Ends kubectl. The shell then removes its chain, if its pod is still there. */
@@ -142,11 +146,11 @@ export class Agent {
   }
 
   /** After any failure the rules are unknown, so the shell is given up. */
-  #ask(words: readonly string[]): Promise<string[]> {
+  #runCommand(words: readonly string[]): Promise<string[]> {
     return this.#inTurn(async () => {
       const lines: string[] = [];
       const { promise: answered, resolve } = Promise.withResolvers<string | undefined>();
-      this.#hear = (line) => {
+      this.#onLine = (line) => {
         if (!line.startsWith('= ')) lines.push(line);
         else resolve(line === '= 0' ? undefined : `${words[0]} failed: ${printable(lines.join(' '))}`);
       };

@@ -16,8 +16,8 @@ import type { Site } from '../deployment.ts';
 import { RunningNodes } from '../running.ts';
 import type { Kubernetes, Running } from '../system.ts';
 import { PodLinks } from './links.ts';
-import { PodNode, type Surroundings } from './node.ts';
-import { type Pod, ipsOf, isLive, lineOf } from './pod.ts';
+import { PodNode, type RunContext } from './node.ts';
+import { type Pod, ipsOf, isLive, findLineage } from './pod.ts';
 import type { SelectedPods } from './watch.ts';
 
 const RUNNING_MS = 60_000;
@@ -31,8 +31,8 @@ const KILL_NOTE =
 export interface Selection {
   readonly system: Kubernetes;
   readonly pods: SelectedPods;
-  /** The line (pod.ts) of each node. */
-  readonly lines: ReadonlyMap<NodeId, string>;
+  /** The lineage (pod.ts) of each node. */
+  readonly lineages: ReadonlyMap<NodeId, string>;
   /** Undefined if the run cuts no links. */
   readonly partitionImage: string | undefined;
   /** Throws if the cluster does not allow the run's faults. */
@@ -43,23 +43,23 @@ export class PodDeployment extends RunningNodes {
   readonly #notes: ReadonlySet<string>;
   readonly #selection: Selection;
   readonly #plan: ClusterPlan;
-  readonly #around: Surroundings;
+  readonly #context: RunContext;
   readonly #nodes: Readonly<Record<NodeId, PodNode>>;
   readonly #links: PodLinks;
   readonly #reach: Record<NodeId, Addresses> = {};
-  readonly #over = new AbortController();
+  readonly #stopping = new AbortController();
   #marks: RunMarks | undefined;
   #watching: Promise<void> | undefined;
   #hasStarted = false;
 
   constructor(selection: Selection, plan: ClusterPlan, site: Site) {
-    const { system, pods, lines, partitionImage } = selection;
+    const { system, pods, lineages, partitionImage } = selection;
     const notes = new Set<string>();
     const note = (sentence: string): void => void notes.add(sentence);
-    const around = { pods, ports: system.ports, note, stopped: site.stopped };
-    const all = [...lines].map(([id, line]) => new PodNode(id, line, site.log(id), around));
-    const nodes = Object.fromEntries(all.map((node) => [node.id, node]));
-    const links = new PodLinks(all, around, plan.progress, partitionImage);
+    const context = { pods, ports: system.ports, note, stopped: site.stopped };
+    const podNodes = [...lineages].map(([id, lineage]) => new PodNode(id, lineage, site.log(id), context));
+    const nodes = Object.fromEntries(podNodes.map((node) => [node.id, node]));
+    const links = new PodLinks(podNodes, context, plan.progress, partitionImage);
     const faults: Running['faults'] = {
       kill: {
         do: ({ id }) => nodes[id].kill().then(() => note(KILL_NOTE)),
@@ -73,40 +73,43 @@ export class PodDeployment extends RunningNodes {
         },
       }),
     };
-    super({ nodes: Object.fromEntries(all.map(({ id }) => [id, {}])), faults }, site);
+    super({ nodes: Object.fromEntries(podNodes.map(({ id }) => [id, {}])), faults }, site);
     this.#notes = notes;
     this.#selection = selection;
     this.#plan = plan;
-    this.#around = around;
+    this.#context = context;
     this.#nodes = nodes;
     this.#links = links;
   }
 
   get notes(): string[] {
-    const strangers = [...this.#unclaimed().values()].flat().map(({ metadata }) => metadata.name);
-    const spared = `These pods appeared during the test, and no fault was injected into them: ${strangers.join(', ')}.`;
-    return [...this.#notes, ...(strangers.length > 0 ? [spared] : [])];
+    const extraPods = [...this.#unclaimed().values()].flat().map(({ metadata }) => metadata.name);
+    if (extraPods.length === 0) return [...this.#notes];
+    return [
+      ...this.#notes,
+      `These pods appeared during the test, and no fault was injected into them: ${extraPods.join(', ')}.`,
+    ];
   }
 
   override async start(): Promise<void> {
     const { pods, check } = this.#selection;
     await check();
-    this.#around.stopped.throwIfAborted();
+    this.#context.stopped.throwIfAborted();
     // A forwarding kubectl would never notice that the harness was killed. The next start finds it by this tag.
     const tag = `splitbrain-${randomUUID()}`;
     this.#marks = new RunMarks(this.#plan.runId);
     this.#marks.set('kubectl', { leader: 'none', tag });
     pods.kubectl.detach({ [TAG_VARIABLE]: tag });
-    for (const { id, forward } of this.#all) this.#reach[id] = await forward.listen();
-    this.#watching = pods.watch(() => this.#look(), this.#over.signal);
-    this.#look();
+    for (const { id, forward } of this.#allNodes) this.#reach[id] = await forward.listen();
+    this.#watching = pods.watch(() => this.#assignPods(), this.#stopping.signal);
+    this.#assignPods();
     await this.#awaitPods();
     this.#hasStarted = true;
     await this.#links.clean();
-    await Promise.all(this.#all.map(({ forward }) => forward.open()));
+    await Promise.all(this.#allNodes.map(({ forward }) => forward.open()));
   }
 
-  /** Containers cannot be removed. So they wait until `ready` has shown that the selector found the right pods. */
+  /** Ephemeral containers cannot be removed, so they are added only after `ready` has confirmed the selected pods. */
   settle(): Promise<void> {
     return this.#links.start();
   }
@@ -114,15 +117,15 @@ export class PodDeployment extends RunningNodes {
   override addresses(id: NodeId): NodeAddresses {
     const ip = ipsOf(this.#nodes[id].pod).at(0) ?? id;
     const host = isIPv6(ip) ? `[${ip}]` : ip;
-    const advertised = Object.entries(this.#around.ports).map(
+    const advertised = Object.entries(this.#context.ports).map(
       ([name, port]) => [name, `${host}:${port}`] as const,
     );
     return { reach: this.#reach[id], advertised: Object.fromEntries(advertised) };
   }
 
   override async state(id: NodeId): Promise<NodeState> {
-    this.#around.pods.requireContact();
-    for (const { forward } of this.#all) forward.requireWorking();
+    this.#context.pods.requireContact();
+    for (const { forward } of this.#allNodes) forward.requireWorking();
     return super.state(id);
   }
 
@@ -143,59 +146,59 @@ export class PodDeployment extends RunningNodes {
 
   override async collect(): Promise<void> {
     if (this.#watching === undefined) return;
-    await settleAll(this.#all.map((node) => node.collect()));
+    await settleAll(this.#allNodes.map((node) => node.collect()));
     // The watch may lag behind a crash in the last moment.
-    await this.#around.pods.list();
+    await this.#context.pods.list();
   }
 
   override async stop(): Promise<void> {
     try {
       await settleAll([this.#links.stop(), super.stop()]);
     } finally {
-      this.#over.abort();
-      for (const { forward } of this.#all) forward.close();
-      await Promise.allSettled([this.#watching, ...this.#all.map((node) => node.collect())]);
+      this.#stopping.abort();
+      for (const { forward } of this.#allNodes) forward.close();
+      await Promise.allSettled([this.#watching, ...this.#allNodes.map((node) => node.collect())]);
       this.#marks?.remove();
     }
   }
 
-  get #all(): PodNode[] {
+  get #allNodes(): PodNode[] {
     return Object.values(this.#nodes);
   }
 
-  /** The live pods that no node has, by their line. */
+  /** The live pods that belong to no node, by their lineage. */
   #unclaimed(): Map<string, Pod[]> {
-    const taken = new Set(this.#all.map(({ pod }) => pod));
+    const taken = new Set(this.#allNodes.map(({ pod }) => pod));
     return Map.groupBy(
-      this.#around.pods.all.filter((pod) => isLive(pod) && !taken.has(pod)),
-      lineOf,
+      this.#context.pods.all.filter((pod) => isLive(pod) && !taken.has(pod)),
+      findLineage,
     );
   }
 
-  #look(): void {
-    if (this.#over.signal.aborted) return;
+  #assignPods(): void {
+    if (this.#stopping.signal.aborted) return;
     const unclaimed = this.#unclaimed();
-    for (const node of this.#all) {
-      node.look();
-      const next = node.pod === undefined ? unclaimed.get(node.line)?.shift() : undefined;
+    for (const node of this.#allNodes) {
+      node.update();
+      const next = node.pod === undefined ? unclaimed.get(node.lineage)?.shift() : undefined;
       if (next !== undefined) node.adopt(next, !this.#hasStarted);
     }
     this.#links.follow();
   }
 
   async #awaitPods(): Promise<void> {
-    const { pods, stopped } = this.#around;
+    const { pods, stopped } = this.#context;
     const { readyTimeoutMs = RUNNING_MS } = this.#selection.system;
     const deadline = performance.now() + readyTimeoutMs;
-    const late = (): PodNode | undefined =>
-      this.#all.find(({ whyNotRunning }) => whyNotRunning !== undefined);
+    const findLateNode = (): PodNode | undefined =>
+      this.#allNodes.find(({ whyNotRunning }) => whyNotRunning !== undefined);
     for (;;) {
       await pods.until(
-        () => late() === undefined,
+        () => findLateNode() === undefined,
         Math.min(PROGRESS_MS, deadline - performance.now()),
         stopped,
       );
-      const { id, whyNotRunning } = late() ?? {};
+      const { id, whyNotRunning } = findLateNode() ?? {};
       if (id === undefined) return;
       if (stopped.aborted || performance.now() >= deadline)
         throw new HarnessError(

@@ -32,7 +32,7 @@ export class Forward {
   /** Present while one kubectl after another ends before it listens. */
   #outage: { readonly since: number; readonly until: number } | undefined;
   /** Resolves when the next kubectl may start. */
-  #rested: Promise<unknown> = Promise.resolve();
+  #retryDelay: Promise<unknown> = Promise.resolve();
 
   constructor(kubectl: Kubectl, ports: Readonly<Record<string, number>>) {
     this.#kubectl = kubectl;
@@ -82,10 +82,13 @@ export class Forward {
     const wanted = new Set(Object.values(this.#ports));
     const ports = new Map<number, number>();
     const { promise: opened, resolve } = Promise.withResolvers<typeof ports | undefined>();
-    const take = (line: string): void => {
+    const readPortLine = (line: string): void => {
       const match = /^Forwarding from \S+:(\d+) -> (\d+)/.exec(line);
-      if (match === null || ports.set(Number(match[2]), Number(match[1])).size < wanted.size) return;
-      this.failure = this.#outage = undefined;
+      if (match === null) return;
+      ports.set(Number(match[2]), Number(match[1]));
+      if (ports.size < wanted.size) return;
+      this.failure = undefined;
+      this.#outage = undefined;
       resolve(ports);
     };
     const args = [
@@ -94,11 +97,11 @@ export class Forward {
       `--address=${LOOPBACK}`,
       ...[...wanted].map((port) => `:${port}`),
     ];
-    void this.#rested
+    void this.#retryDelay
       .then(async () => {
-        this.#rested = sleep(RETRY_MS);
+        this.#retryDelay = sleep(RETRY_MS);
         const since = this.#outage?.since ?? performance.now();
-        const { reason } = await this.#kubectl.follow(args, take, end.signal);
+        const { reason } = await this.#kubectl.follow(args, readPortLine, end.signal);
         if (end.signal.aborted) return;
         this.failure = reason;
         if (ports.size < wanted.size) this.#outage = { since, until: performance.now() };

@@ -10,15 +10,21 @@ import { oneAtATime, settleAll } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
 import { type Link, allLinks, linkName } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
-import { addAgentContainer, agentContainerOf, requireFitImage, wasEntered } from './agent-container.ts';
+import {
+  addAgentContainer,
+  findAgentContainer,
+  requireFitImage,
+  hasAgentContainer,
+} from './agent-container.ts';
 import { Agent, SILENCE_MS, type Treatment } from './agent.ts';
-import type { PodNode, Surroundings } from './node.ts';
+import type { PodNode, RunContext } from './node.ts';
 import { type Pod, ipsOf, isLive } from './pod.ts';
 import { probePods } from './probe.ts';
 
 const RETRY_MS = 1000;
 
-interface Post {
+/** The agent of one pod, which is identified by its uid. */
+interface Installation {
   readonly uid: string;
   readonly agent: Promise<Agent>;
   /** Present once the agent has its chain. */
@@ -27,39 +33,44 @@ interface Post {
 
 export class PodLinks {
   readonly #nodes: ReadonlyMap<NodeId, PodNode>;
-  readonly #around: Surroundings;
-  readonly #say: (line: string) => void;
+  readonly #context: RunContext;
+  readonly #progress: (line: string) => void;
   readonly #image: string | undefined;
   readonly #run = `splitbrain-${randomBytes(4).toString('hex')}`;
   readonly #cuts = new Set<string>();
-  readonly #posts = new Map<NodeId, Post>();
+  readonly #installations = new Map<NodeId, Installation>();
   readonly #inTurn = oneAtATime();
   /** The last error at each node that has a pod and no agent. */
   readonly #failures = new Map<NodeId, unknown>();
-  #update: Promise<void> | undefined;
-  #round: { readonly links: Link[]; readonly seen: Promise<Map<string, boolean>> } | undefined;
+  #pendingUpdate: Promise<void> | undefined;
+  #pendingProbe: { readonly links: Link[]; readonly seen: Promise<Map<string, boolean>> } | undefined;
   #isFollowing = false;
 
   /** @param image undefined if the run cuts no links */
-  constructor(nodes: readonly PodNode[], around: Surroundings, say: (line: string) => void, image?: string) {
+  constructor(
+    nodes: readonly PodNode[],
+    context: RunContext,
+    progress: (line: string) => void,
+    image?: string,
+  ) {
     this.#nodes = new Map(nodes.map((node) => [node.id, node]));
-    this.#around = around;
-    this.#say = say;
+    this.#context = context;
+    this.#progress = progress;
     this.#image = image;
   }
 
   /** Removes the rules of dead runs, and refuses pods that a live run works on. */
   clean(): Promise<void> {
-    const known = [...this.#nodes.values()].filter(({ pod }) => wasEntered(pod));
-    if (this.#image !== undefined) return this.#enter(known);
+    const known = [...this.#nodes.values()].filter(({ pod }) => hasAgentContainer(pod));
+    if (this.#image !== undefined) return this.#installAgents(known);
     return settleAll(known.map((node) => this.#onlyClean(node)));
   }
 
   /** Gives every pod its rules, and tries the probe on every link. */
   async start(): Promise<void> {
     if (this.#image === undefined) return;
-    this.#say('starting the containers that inject network partitions');
-    await this.#enter([...this.#nodes.values()]);
+    this.#progress('starting the containers that inject network partitions');
+    await this.#installAgents([...this.#nodes.values()]);
     this.#isFollowing = true;
     await this.#apply();
     await Promise.all(allLinks([...this.#nodes.keys()]).map((link) => this.carries(link)));
@@ -68,14 +79,14 @@ export class PodLinks {
   /** Call after every change of the pods. */
   follow(): void {
     if (!this.#isFollowing) return;
-    for (const node of this.#nodes.values()) this.#postAt(node);
+    for (const node of this.#nodes.values()) this.#ensureAgent(node);
     this.#apply().catch(() => undefined);
   }
 
   /** Waits until the node's present pod has its rules. */
   async cover(node: PodNode): Promise<void> {
     if (!this.#isFollowing) return;
-    await this.#postAt(node)?.agent.catch(() => undefined);
+    await this.#ensureAgent(node)?.agent.catch(() => undefined);
     await this.#apply();
   }
 
@@ -91,23 +102,25 @@ export class PodLinks {
 
   /** Throws if the probe has shown neither that the link carries nor that it is cut. */
   async carries(link: Link): Promise<boolean> {
+    // Calls in the same turn of the event loop add their links to one round of probes.
     const links: Link[] = [];
-    const round = (this.#round ??= {
+    const round = (this.#pendingProbe ??= {
       links,
-      seen: this.#soon(() => {
-        this.#round = undefined;
+      seen: this.#enqueue(() => {
+        this.#pendingProbe = undefined;
         return probePods(links, {
           agentAt: (id) => this.#agentAt(id),
           ipsAt: (id) => ipsOf(this.#nodes.get(id)?.pod),
-          ports: Object.values(this.#around.ports),
+          ports: Object.values(this.#context.ports),
         });
       }),
     });
     round.links.push(link);
     const carries = (await round.seen).get(linkName(link));
     if (carries !== undefined) return carries;
-    const mute = [link.from, link.to].find((id) => this.#agentAt(id) === undefined);
-    if (mute !== undefined) throw new HarnessError(`there is no connection to the pod of ${mute}`);
+    const disconnected = [link.from, link.to].find((id) => this.#agentAt(id) === undefined);
+    if (disconnected !== undefined)
+      throw new HarnessError(`there is no connection to the pod of ${disconnected}`);
     throw new UsageError(
       `system: no packet from ${link.from} arrived at ${link.to}, so no partition can be confirmed. If a ` +
         'NetworkPolicy blocks traffic between the pods, add a port that it allows to `ports`, or use --nemesis ' +
@@ -118,31 +131,31 @@ export class PodLinks {
   /** Removes all rules. */
   async stop(): Promise<void> {
     this.#isFollowing = false;
-    const posts = [...this.#posts];
-    this.#posts.clear();
-    const close = async ([id, { uid, agent }]: [NodeId, Post]): Promise<void> => {
+    const installations = [...this.#installations];
+    this.#installations.clear();
+    const close = async ([id, { uid, agent }]: [NodeId, Installation]): Promise<void> => {
       const open = await agent.catch(() => undefined);
       await open?.close().catch((error: unknown) => {
-        if (this.#livePodOf(id)?.metadata.uid !== uid) return;
+        if (this.#findLivePod(id)?.metadata.uid !== uid) return;
         throw new HarnessError(
           `${messageOf(error)}. The pod removes splitbrain's firewall rules within ${SILENCE_MS / 1000} s`,
         );
       });
     };
-    await settleAll(posts.map(close));
+    await settleAll(installations.map(close));
   }
 
-  async #enter(nodes: readonly PodNode[]): Promise<void> {
-    const enter = async (node: PodNode): Promise<void> => {
-      await this.#postAt(node)?.agent;
+  async #installAgents(nodes: readonly PodNode[]): Promise<void> {
+    const install = async (node: PodNode): Promise<void> => {
+      await this.#ensureAgent(node)?.agent;
     };
     // One pod goes first, because a container with a wrong image stays in its pod.
-    const first = nodes.find(({ pod }) => agentContainerOf(pod) === undefined);
-    if (first !== undefined) await enter(first);
-    await settleAll(nodes.map(enter));
+    const first = nodes.find(({ pod }) => findAgentContainer(pod) === undefined);
+    if (first !== undefined) await install(first);
+    await settleAll(nodes.map(install));
   }
 
-  #livePodOf(id: NodeId): Pod | undefined {
+  #findLivePod(id: NodeId): Pod | undefined {
     const pod = this.#nodes.get(id)?.pod;
     return pod !== undefined && isLive(pod) && ipsOf(pod).length > 0 ? pod : undefined;
   }
@@ -151,47 +164,50 @@ export class PodLinks {
    * Starts an agent in the node's pod, unless it has one. A pod that is being deleted keeps its rules. A pod whose
    * labels no longer match loses them with its agent.
    */
-  #postAt(node: PodNode): Post | undefined {
-    const [pod, old] = [this.#livePodOf(node.id), this.#posts.get(node.id)];
+  #ensureAgent(node: PodNode): Installation | undefined {
+    const pod = this.#findLivePod(node.id);
+    const old = this.#installations.get(node.id);
     if (old !== undefined) {
       if (old.uid === node.pod?.metadata.uid) return old;
       old.agent.then((agent) => agent.abandon()).catch(() => undefined);
-      this.#posts.delete(node.id);
+      this.#installations.delete(node.id);
       this.#failures.delete(node.id);
     }
-    if (pod === undefined || this.#around.stopped.aborted) return undefined;
-    const post: Post = { uid: pod.metadata.uid, agent: this.#openAgent(pod) };
-    this.#posts.set(node.id, post);
-    void this.#keep(node, post);
-    return post;
+    if (pod === undefined || this.#context.stopped.aborted) return undefined;
+    const installation: Installation = { uid: pod.metadata.uid, agent: this.#openAgent(pod) };
+    this.#installations.set(node.id, installation);
+    void this.#superviseAgent(node, installation);
+    return installation;
   }
 
   /** Replaces the agent when it fails while its pod lives. */
-  async #keep(node: PodNode, post: Post): Promise<void> {
+  async #superviseAgent(node: PodNode, installation: Installation): Promise<void> {
     const isCurrent = (): boolean =>
-      this.#posts.get(node.id) === post && this.#livePodOf(node.id)?.metadata.uid === post.uid;
+      this.#installations.get(node.id) === installation &&
+      this.#findLivePod(node.id)?.metadata.uid === installation.uid;
     try {
-      post.open = await post.agent;
+      installation.open = await installation.agent;
       if (isCurrent()) this.#failures.delete(node.id);
       this.follow();
-      await post.open.ended;
+      await installation.open.ended;
       this.follow();
     } catch (error) {
       if (isCurrent()) this.#failures.set(node.id, error);
       // Each new try would leave another container in the pod.
       if (error instanceof UsageError) return;
     }
-    await sleep(RETRY_MS, this.#around.stopped);
+    await sleep(RETRY_MS, this.#context.stopped);
     if (!isCurrent()) return;
-    this.#posts.delete(node.id);
+    this.#installations.delete(node.id);
     this.follow();
   }
 
   async #openAgent(pod: Pod): Promise<Agent> {
-    const { pods, stopped } = this.#around;
-    const [old, image] = [agentContainerOf(pod), this.#image ?? ''];
+    const { pods, stopped } = this.#context;
+    const old = findAgentContainer(pod);
+    const image = this.#image ?? '';
     const name = old ?? (await addAgentContainer(pods, pod, image, stopped));
-    const agent = await this.#cleanIn(pod, name).catch(async (error: unknown) => {
+    const agent = await this.#connectAndClean(pod, name).catch(async (error: unknown) => {
       if (old === undefined) await requireFitImage(pods, pod, { name, image }, stopped);
       throw error;
     });
@@ -199,29 +215,29 @@ export class PodLinks {
     return agent;
   }
 
-  /** A run without partitions adds no container, and needs no right to enter one. */
+  /** For a run without partitions, which adds no container, and may lack the permission to run commands in one. */
   async #onlyClean({ pod }: PodNode): Promise<void> {
-    const container = agentContainerOf(pod);
+    const container = findAgentContainer(pod);
     if (pod === undefined || container === undefined) return;
     try {
-      await (await this.#cleanIn(pod, container)).close();
+      await (await this.#connectAndClean(pod, container)).close();
     } catch (error) {
       if (error instanceof UsageError) throw error;
     }
   }
 
-  async #cleanIn(pod: Pod, container: string): Promise<Agent> {
+  async #connectAndClean(pod: Pod, container: string): Promise<Agent> {
     const { name } = pod.metadata;
-    const { pods, stopped } = this.#around;
+    const { pods, stopped } = this.#context;
     const agent = new Agent(pods.kubectl, { pod: name, container, ips: ipsOf(pod), run: this.#run });
-    let hasTold = false;
+    let hasReportedWait = false;
     const isBusy = async (): Promise<boolean> => {
       const found = await agent.clean();
       if (found.removed && !this.#isFollowing)
-        this.#say(`cleaned up after an interrupted run: removed its firewall rules in ${name}`);
-      if (found.isBusy && !hasTold)
-        this.#say(`waiting for another splitbrain run to finish testing the pod ${name}`);
-      hasTold = true;
+        this.#progress(`cleaned up after an interrupted run: removed its firewall rules in ${name}`);
+      if (found.isBusy && !hasReportedWait)
+        this.#progress(`waiting for another splitbrain run to finish testing the pod ${name}`);
+      hasReportedWait = true;
       return found.isBusy;
     };
     // The shell of a run that has lost its connection lives on until its timer ends it.
@@ -233,22 +249,23 @@ export class PodLinks {
     );
   }
 
-  /** Does the work in turn, after the calls that are made in the same moment. */
-  #soon<T>(work: () => Promise<T>): Promise<T> {
+  /** Runs the work after all earlier work, and one timer tick later, so that simultaneous calls can share it. */
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
     return this.#inTurn(() => sleep(0).then(work));
   }
 
   /** Brings the rules of all pods up to date. Rejects if a pod that needs a cut cannot get it. */
   #apply(): Promise<void> {
-    return (this.#update ??= this.#soon(() => {
-      this.#update = undefined;
+    return (this.#pendingUpdate ??= this.#enqueue(() => {
+      this.#pendingUpdate = undefined;
       return settleAll([...this.#nodes.keys()].map((to) => this.#applyAt(to)));
     }));
   }
 
   async #applyAt(to: NodeId): Promise<void> {
-    const post = this.#posts.get(to);
-    const isLiving = (): boolean => post !== undefined && this.#livePodOf(to)?.metadata.uid === post.uid;
+    const installation = this.#installations.get(to);
+    const isLiving = (): boolean =>
+      installation !== undefined && this.#findLivePod(to)?.metadata.uid === installation.uid;
     if (isLiving() && this.#failures.has(to)) throw new HarnessError(messageOf(this.#failures.get(to)));
     const rules = new Map<string, Treatment>();
     for (const [from, { pod }] of this.#nodes)
@@ -256,7 +273,7 @@ export class PodLinks {
         rules.set(ip, this.#cuts.has(linkName({ from, to })) ? 'DROP' : 'RETURN');
     const agent = this.#agentAt(to);
     if (agent === undefined && isLiving() && [...rules.values()].includes('DROP'))
-      this.#around.note(
+      this.#context.note(
         'A partition was briefly incomplete: a new or reconnected pod received packets until its firewall rules ' +
           'were installed.',
       );
@@ -266,7 +283,7 @@ export class PodLinks {
   }
 
   #agentAt(id: NodeId): Agent | undefined {
-    const agent = this.#posts.get(id)?.open;
+    const agent = this.#installations.get(id)?.open;
     return agent?.hasEnded === false ? agent : undefined;
   }
 }

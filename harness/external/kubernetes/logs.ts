@@ -41,24 +41,27 @@ export async function copyLog(
   };
 
   /** Returns why it failed, if it did. */
-  async function read(more: readonly string[], until: AbortSignal): Promise<string | undefined> {
-    let known = last;
+  async function read(extraArgs: readonly string[], until: AbortSignal): Promise<string | undefined> {
+    let resumePoint = last;
     let overlaps = false;
     const take = (line: string): void => {
       const parts = /^(\d{4}-\S+) (.*)$/s.exec(line);
       if (parts === null) return;
       const [, stamp, text] = parts;
-      if (known !== undefined && stamp <= known.stamp) return void (overlaps = true);
+      if (resumePoint !== undefined && stamp <= resumePoint.stamp) {
+        overlaps = true;
+        return;
+      }
       // If the same incarnation's log lacks the last line, it was rotated while nobody read it.
-      if (known !== undefined && !overlaps && known.restarts === status()?.restartCount) gap();
-      known = undefined;
+      if (resumePoint !== undefined && !overlaps && resumePoint.restarts === status()?.restartCount) gap();
+      resumePoint = undefined;
       last = { stamp, restarts: status()?.restartCount };
       log.output(prefix + text, Math.min(Date.parse(stamp) || Infinity, Date.now()));
     };
     const sinceStart = isOld ? [`--since=${Math.ceil((performance.now() - begun) / 1000) + 1}s`] : [];
     const since = last === undefined ? sinceStart : [`--since-time=${last.stamp}`];
     const args = ['logs', pods.get(uid)?.metadata.name ?? '', `--container=${container}`, '--timestamps'];
-    const { ok, reason } = await pods.kubectl.follow([...args, ...since, ...more], take, until);
+    const { ok, reason } = await pods.kubectl.follow([...args, ...since, ...extraArgs], take, until);
     return ok ? undefined : reason;
   }
 

@@ -1,13 +1,13 @@
 /**
- * One node over the lives of its pods. The node keeps its name and its local addresses. When its pod is gone, it takes
- * a replacement from the same line (pod.ts).
+ * One node, across the pods that replace each other. The node keeps its name and its local addresses. When its pod is
+ * gone, it takes a replacement of the same lineage (pod.ts).
  */
 import { HarnessError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { OutputLog } from '../output-log.ts';
 import { Forward } from './forward.ts';
 import { copyLog } from './logs.ts';
-import { type Pod, hasEnded, isLive, stateWords, whyNotRunning } from './pod.ts';
+import { type Pod, hasEnded, isLive, describeState, whyNotRunning } from './pod.ts';
 import type { SelectedPods } from './watch.ts';
 
 /** Time for a deleted pod to end. */
@@ -19,7 +19,7 @@ const ENDING_MS = 40_000;
 const REPLACEMENT_MS = 15_000;
 
 /** What the nodes of a run share. */
-export interface Surroundings {
+export interface RunContext {
   readonly pods: SelectedPods;
   readonly ports: Readonly<Record<string, number>>;
   readonly note: (sentence: string) => void;
@@ -29,31 +29,31 @@ export interface Surroundings {
 
 export class PodNode {
   readonly id: NodeId;
-  readonly line: string;
+  readonly lineage: string;
   readonly log: OutputLog;
   readonly forward: Forward;
-  readonly #around: Surroundings;
+  readonly #context: RunContext;
   #uid: string | undefined;
-  /** The uid of the last pod whose end is accounted for. */
-  #doomed: string | undefined;
+  /** The last pod that a fault has deleted, or whose loss has been reported. Its end needs no further warning. */
+  #accountedUid: string | undefined;
   /** While a kill is in force, clients do not reach the replacement. */
   #isKilled = false;
   /** How often each container of the pod has ended. */
   #exits = new Map<string, number>();
-  readonly #copies: Promise<void>[] = [];
+  readonly #logCopies: Promise<void>[] = [];
   readonly #collected = new AbortController();
 
-  constructor(id: NodeId, line: string, log: OutputLog, around: Surroundings) {
+  constructor(id: NodeId, lineage: string, log: OutputLog, context: RunContext) {
     this.id = id;
-    this.line = line;
+    this.lineage = lineage;
     this.log = log;
-    this.#around = around;
-    this.forward = new Forward(around.pods.kubectl, around.ports);
+    this.#context = context;
+    this.forward = new Forward(context.pods.kubectl, context.ports);
   }
 
   /** Undefined between two pods. */
   get pod(): Pod | undefined {
-    const pod = this.#around.pods.get(this.#uid);
+    const pod = this.#context.pods.get(this.#uid);
     return pod === undefined || hasEnded(pod) ? undefined : pod;
   }
 
@@ -67,46 +67,48 @@ export class PodNode {
     const { name, uid } = pod.metadata;
     this.forward.leadTo(undefined);
     this.#uid = uid;
-    this.#exits = isOld ? exitsOf(pod) : new Map<string, number>();
+    this.#exits = isOld ? countExits(pod) : new Map<string, number>();
     if (!isOld) this.log.started();
     this.log.event('info', 'pod', { name, uid });
     const { containers } = pod.spec;
     const gap = (): void =>
-      this.#around.note(`The log of ${this.id} may lack lines: it was rotated before they were read.`);
+      this.#context.note(`The log of ${this.id} may lack lines: it was rotated before they were read.`);
     for (const { name: container } of containers) {
       const source = { uid, container, prefix: containers.length > 1 ? `[${container}] ` : '', isOld, gap };
-      this.#copies.push(copyLog(this.#around.pods, source, this.log, this.#collected.signal));
+      this.#logCopies.push(copyLog(this.#context.pods, source, this.log, this.#collected.signal));
     }
-    this.look();
+    this.update();
   }
 
   /** Call after every change of the pods. */
-  look(): void {
+  update(): void {
     const { pod } = this;
     const isReachable = !this.#isKilled && this.whyNotRunning === undefined;
     // Clients stay with a pod that is being deleted, so that they are at work when its program ends.
     if (isReachable || pod === undefined) this.forward.leadTo(pod?.metadata.name);
     if (pod === undefined || !isLive(pod)) {
-      if (this.#uid === this.#doomed) return;
-      this.#doomed = this.#uid;
+      if (this.#uid === this.#accountedUid) return;
+      this.#accountedUid = this.#uid;
       this.log.event('warn', 'pod-lost');
-      this.#around.note(
+      this.#context.note(
         `The pod of ${this.id} disappeared, and splitbrain did not delete it: it was evicted, someone else ` +
           'deleted it, or its labels changed.',
       );
       return;
     }
-    for (const [container, exits] of exitsOf(pod)) {
+    for (const [container, exits] of countExits(pod)) {
       if (exits <= (this.#exits.get(container) ?? 0)) continue;
       this.#exits.set(container, exits);
       const { state, lastState } = pod.status.containerStatuses?.find(({ name }) => name === container) ?? {};
-      this.log.ended('error', stateWords(state?.terminated === undefined ? lastState : state), { container });
+      this.log.ended('error', describeState(state?.terminated === undefined ? lastState : state), {
+        container,
+      });
     }
   }
 
   /** Resolves when the kubelet has seen the pod's containers end. A node that has no running pod is down already. */
   async kill(): Promise<void> {
-    const { pods, stopped } = this.#around;
+    const { pods, stopped } = this.#context;
     await this.#awaitPod();
     const { pod } = this;
     if (pod !== undefined) await this.#delete(pod, pods, stopped);
@@ -116,22 +118,22 @@ export class PodNode {
 
   async release(): Promise<void> {
     this.#isKilled = false;
-    this.look();
+    this.update();
     await this.#awaitPod();
   }
 
   /** Ends the copying of logs. */
   async collect(): Promise<void> {
     this.#collected.abort();
-    await Promise.all(this.#copies);
+    await Promise.all(this.#logCopies);
   }
 
   async #delete(pod: Pod, pods: SelectedPods, stopped: AbortSignal): Promise<void> {
     const { name, uid } = pod.metadata;
-    this.#doomed = uid;
+    this.#accountedUid = uid;
     const { ok, reason } = await pods.delete(pod);
     if (!ok) {
-      this.#doomed = undefined;
+      this.#accountedUid = undefined;
       throw new HarnessError(`the pod ${name} could not be deleted: ${reason}`);
     }
     if (!(await pods.until(() => this.pod?.metadata.uid !== uid, ENDING_MS, stopped)))
@@ -141,15 +143,15 @@ export class PodNode {
   }
 
   async #awaitPod(): Promise<void> {
-    await this.#around.pods.until(
+    await this.#context.pods.until(
       () => this.whyNotRunning === undefined,
       REPLACEMENT_MS,
-      this.#around.stopped,
+      this.#context.stopped,
     );
   }
 }
 
-function exitsOf({ status }: Pod): Map<string, number> {
+function countExits({ status }: Pod): Map<string, number> {
   return new Map(
     status.containerStatuses?.map(({ name, restartCount, state, lastState }) => {
       // A container's count of restarts grows only when it runs again.

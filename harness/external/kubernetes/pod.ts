@@ -50,25 +50,26 @@ function controllerOf({ metadata }: Pod): { readonly kind: string; readonly name
 }
 
 /** Whether a controller is known to replace the pod when it is deleted. */
-export function comesBack(pod: Pod): boolean {
+export function isRecreated(pod: Pod): boolean {
   return ['StatefulSet', 'ReplicaSet'].includes(controllerOf(pod)?.kind ?? '');
 }
 
-/** The name that a pod shares with its replacement: that of its Deployment, or else its own. */
-export function lineOf(pod: Pod): string {
+/** A pod's *lineage* is the name that it shares with its replacement: that of its Deployment, or else its own. */
+export function findLineage(pod: Pod): string {
   const controller = controllerOf(pod);
   if (controller?.kind !== 'ReplicaSet') return pod.metadata.name;
   const suffix = `-${pod.metadata.labels?.['pod-template-hash'] ?? ''}`;
   return controller.name.endsWith(suffix) ? controller.name.slice(0, -suffix.length) : controller.name;
 }
 
-/** The line (`lineOf`) of each node. A StatefulSet's nodes are named as its pods, a Deployment's `web-n1`, `web-n2`. */
-export function nodesAmong(pods: readonly Pod[]): Map<NodeId, string> {
+/** The lineage of each node. A StatefulSet's nodes are named as its pods, and a Deployment's `web-n1`, `web-n2`. */
+export function nameNodes(pods: readonly Pod[]): Map<NodeId, string> {
   // A Deployment replaces a pod as soon as it begins to end, and a StatefulSet only afterwards.
   const members = pods.filter((pod) => isLive(pod) || controllerOf(pod)?.kind === 'StatefulSet');
-  const nodes = [...Map.groupBy(members, lineOf)].flatMap(([line, alike]) =>
-    alike.map(
-      ({ metadata }, index) => [metadata.name === line ? line : `${line}-n${index + 1}`, line] as const,
+  const nodes = [...Map.groupBy(members, findLineage)].flatMap(([lineage, replicas]) =>
+    replicas.map(
+      ({ metadata }, index) =>
+        [metadata.name === lineage ? lineage : `${lineage}-n${index + 1}`, lineage] as const,
     ),
   );
   return new Map(nodes.sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true })));
@@ -95,14 +96,14 @@ export function whyNotRunning(pod: Pod): string | undefined {
   const { containerStatuses = [], conditions = [], phase = 'Pending' } = pod.status;
   const idle = containerStatuses.find(({ state }) => state.running === undefined);
   if (idle !== undefined)
-    return `the container ${idle.name} of the pod ${name} is not running (${stateWords(idle.state)})`;
+    return `the container ${idle.name} of the pod ${name} is not running (${describeState(idle.state)})`;
   if (containerStatuses.length > 0 && ipsOf(pod).length > 0) return undefined;
   const why = conditions.find(({ status, message }) => status === 'False' && message !== undefined)?.message;
   return `the pod ${name} is ${phase}${why === undefined ? '' : ` (${printable(why)})`}`;
 }
 
 /** For example `exit code 137: OOMKilled`. */
-export function stateWords({ waiting, terminated }: ContainerState = {}): string {
+export function describeState({ waiting, terminated }: ContainerState = {}): string {
   const { reason, message } = terminated ?? waiting ?? {};
   const parts = [
     terminated && `exit code ${terminated.exitCode}`,

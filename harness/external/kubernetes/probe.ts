@@ -9,7 +9,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { Agent, Treatment } from './agent.ts';
 
 /** Probes go to the discard port, where they disturb no program, unless a network policy keeps them from it. */
-const QUIET_PORT = 9;
+const DISCARD_PORT = 9;
 const ARRIVAL = { withinMs: 1500, everyMs: 50 };
 
 export interface Ends {
@@ -25,27 +25,29 @@ export async function probePods(
   { agentAt, ipsAt, ports }: Ends,
 ): Promise<Map<string, boolean>> {
   const seen = new Map<string, boolean>();
-  let open = links.filter(({ from, to }) => agentAt(from) && agentAt(to));
-  const before = await countAt(open, agentAt);
-  const look = async (): Promise<number> => {
-    const now = await countAt(open, agentAt);
-    for (const { from, to } of open) {
-      const grew = (how: Treatment): boolean =>
+  let undecided = links.filter(({ from, to }) => agentAt(from) && agentAt(to));
+  const before = await countAt(undecided, agentAt);
+  const compareCounts = async (): Promise<number> => {
+    const now = await countAt(undecided, agentAt);
+    for (const { from, to } of undecided) {
+      // A rule that was not counted before the probe proves nothing.
+      const hasCountGrown = (treatment: Treatment): boolean =>
         ipsAt(from)
-          .map((ip) => `${how} ${ip}`)
+          .map((ip) => `${treatment} ${ip}`)
           .some((rule) => (now.get(to)?.get(rule) ?? 0) > (before.get(to)?.get(rule) ?? Infinity));
-      if (grew('RETURN') || grew('DROP')) seen.set(linkName({ from, to }), grew('RETURN'));
+      if (hasCountGrown('RETURN') || hasCountGrown('DROP'))
+        seen.set(linkName({ from, to }), hasCountGrown('RETURN'));
     }
-    open = open.filter((link) => !seen.has(linkName(link)));
-    return open.length;
+    undecided = undecided.filter((link) => !seen.has(linkName(link)));
+    return undecided.length;
   };
-  for (const port of [QUIET_PORT, ...ports]) {
-    const knocks = [...Map.groupBy(open, ({ from }) => from)].map(async ([from, own]) => {
-      const ips = own.flatMap(({ to }) => ipsAt(to));
+  for (const port of [DISCARD_PORT, ...ports]) {
+    const knocks = [...Map.groupBy(undecided, ({ from }) => from)].map(async ([from, outgoing]) => {
+      const ips = outgoing.flatMap(({ to }) => ipsAt(to));
       await agentAt(from)?.knock(port, ips);
     });
     await Promise.allSettled(knocks);
-    if ((await poll(look, (left) => left === 0, ARRIVAL)) === 0) break;
+    if ((await poll(compareCounts, (left) => left === 0, ARRIVAL)) === 0) break;
   }
   return seen;
 }

@@ -11,7 +11,7 @@ import { reapMarked } from '../../platform/process/marks.ts';
 import { OutsideCluster } from '../cluster/cluster.ts';
 import type { Kubernetes } from '../system.ts';
 import { PodDeployment, type Selection } from './deployment.ts';
-import { type Pod, comesBack, isLive, nodesAmong } from './pod.ts';
+import { type Pod, isRecreated, isLive, nameNodes } from './pod.ts';
 import { SelectedPods } from './watch.ts';
 
 const OPTION = 'system: kubernetes(…)';
@@ -20,7 +20,7 @@ const RIGHTS = ['list pods', 'watch pods', 'get pods', 'get pods/log', 'create p
 interface Family {
   readonly ability: Ability;
   readonly rights: readonly string[];
-  /** Why these pods cannot suffer the family. */
+  /** Why this fault type cannot be injected into these pods. */
   obstacle(pods: readonly Pod[], system: Kubernetes): string | undefined;
 }
 
@@ -41,21 +41,21 @@ const FAMILIES: Readonly<Record<string, Family>> = {
     ability: 'kill',
     rights: ['delete pods'],
     obstacle(pods) {
-      const name = pods.find((pod) => !comesBack(pod))?.metadata.name;
+      const name = pods.find((pod) => !isRecreated(pod))?.metadata.name;
       return name && `no StatefulSet or Deployment would recreate the pod ${name}`;
     },
   },
 };
 
 export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
-  const pods = podsOf(system);
+  const pods = selectPods(system);
   await pods.kubectl.requireContext();
   await pods.list().catch(async (error: unknown) => {
     await pods.kubectl.requireRights(RIGHTS);
     throw new UsageError(`system.selector: ${messageOf(error)}`);
   });
-  const lines = nodesAmong(pods.all);
-  if (lines.size === 0)
+  const lineages = nameNodes(pods.all);
+  if (lineages.size === 0)
     throw new UsageError(
       `system.selector: no pod with ${system.selector} runs in the namespace ${system.namespace}. ` +
         '`kubectl get pods --show-labels` lists the labels',
@@ -65,7 +65,7 @@ export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
     ...family,
     lack: family.obstacle(pods.all.filter(isLive), system),
   }));
-  const able = families.filter(({ lack }) => lack === undefined);
+  const supported = families.filter(({ lack }) => lack === undefined);
   let possible: Pick<Runtime, 'abilities' | 'lacks'> = {
     abilities: getAbilities('kubernetes'),
     lacks: { pause: 'a container cannot pause the main process (PID 1) of another container' },
@@ -75,11 +75,11 @@ export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
     name: 'running',
     summary: 'pods that are already running',
     ...possible,
-    nodes: [...lines.keys()],
-    nemesis: able.map(({ name }) => name).join(',') || 'none',
+    nodes: [...lineages.keys()],
+    nemesis: supported.map(({ name }) => name).join(',') || 'none',
     probe: () => Promise.resolve({ available: true, detail: `kubectl can connect to ${system.context}` }),
     create(plan) {
-      const selection = selectionFor(system, lines, able, plan);
+      const selection = createSelection(system, lineages, supported, plan);
       return new OutsideCluster(
         plan,
         { protocol: system, roles: [] },
@@ -90,30 +90,30 @@ export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
   };
 }
 
-function podsOf(system: Kubernetes): SelectedPods {
+function selectPods(system: Kubernetes): SelectedPods {
   return new SelectedPods(new Kubectl(system, OPTION), system.selector);
 }
 
-function selectionFor(
+function createSelection(
   system: Kubernetes,
-  lines: Selection['lines'],
-  able: readonly Family[],
+  lineages: Selection['lineages'],
+  supported: readonly Family[],
   { abilities, progress }: ClusterPlan,
 ): Selection {
-  const pods = podsOf(system);
-  const asked = able.filter(({ ability }) => abilities?.has(ability) ?? true);
-  const cuts = asked.some(({ ability }) => ability === 'cut');
+  const pods = selectPods(system);
+  const requested = supported.filter(({ ability }) => abilities?.has(ability) ?? true);
+  const cuts = requested.some(({ ability }) => ability === 'cut');
   async function check(): Promise<void> {
     progress(`checking the namespace ${system.namespace} of ${system.context}`);
-    const rights = [...RIGHTS, ...asked.flatMap((family) => family.rights)];
+    const rights = [...RIGHTS, ...requested.flatMap((family) => family.rights)];
     await pods.kubectl.requireRights(
       rights,
-      asked.length === 0 ? '' : '. Selecting fewer fault types with --nemesis requires fewer permissions',
+      requested.length === 0 ? '' : '. Selecting fewer fault types with --nemesis requires fewer permissions',
     );
     await pods.list();
-    // An earlier run of the same command may lie between now and the first look at the pods.
-    const lack = asked.map((family) => family.obstacle(pods.all.filter(isLive), system)).find(Boolean);
+    // An earlier run of the same command may have replaced pods since the runtime was created.
+    const lack = requested.map((family) => family.obstacle(pods.all.filter(isLive), system)).find(Boolean);
     if (lack !== undefined) throw new UsageError(`${OPTION}: ${lack}`);
   }
-  return { system, pods, lines, partitionImage: cuts ? system.partitionImage : undefined, check };
+  return { system, pods, lineages, partitionImage: cuts ? system.partitionImage : undefined, check };
 }

@@ -1,6 +1,6 @@
 /**
- * The clients as Maelstrom's programs see them: c0, c1, …, each with message ids from 1. An answer is matched by client
- * and id alone, because a node may pass a request on, and let another node answer it.
+ * The clients as Maelstrom's programs see them: c0, c1, …, each with message ids from 1. An answer is matched by
+ * client and id alone, because a node may pass a request on, and let another node answer it.
  */
 import type { Reply } from '../../cluster/cluster.ts';
 import type { JsonObject } from '../../base/json.ts';
@@ -25,7 +25,7 @@ export class Clients {
   /** By client and message id. */
   readonly #open = new Map<string, Request>();
   /** For each client, the last message that matched none of its requests. It may explain a timeout. */
-  readonly #strays = new Map<string, string>();
+  readonly #unmatched = new Map<string, string>();
 
   constructor(send: (message: Message) => void) {
     this.#send = send;
@@ -37,21 +37,21 @@ export class Clients {
 
   /** Requests of one session come from one client. Any other request comes from a new client. */
   request(node: NodeId, body: JsonObject, timeoutMs: number, session?: string): Promise<Reply> {
-    const client = this.#clientOf(session);
+    const client = this.#ensureClient(session);
     const id = ++client.lastId;
     const key = `${client.name} ${id}`;
     return new Promise((resolve) => {
       const end = (reply: Reply): void => {
         cancel();
         this.#open.delete(key);
-        this.#strays.delete(client.name);
+        this.#unmatched.delete(client.name);
         resolve(reply);
       };
       const cancel = startTimer(timeoutMs, () => {
-        const stray = this.#strays.get(client.name);
-        const mistake = `an answer needs the request's msg_id as "in_reply_to"; got ${stray ?? ''}`;
+        const unmatched = this.#unmatched.get(client.name);
+        const mistake = `an answer needs the request's msg_id as "in_reply_to"; got ${unmatched ?? ''}`;
         end(
-          stray === undefined
+          unmatched === undefined
             ? { kind: 'lost', error: `no answer within ${timeoutMs} ms` }
             : { kind: 'lost', error: mistake, mistake },
         );
@@ -67,8 +67,8 @@ export class Clients {
     const { in_reply_to: id } = body;
     const lastId = this.#byName.get(message.dest)?.lastId ?? 0;
     if (typeof id === 'number' && id >= 1 && id <= lastId)
-      this.#open.get(`${message.dest} ${id}`)?.end(replyOf(body));
-    else this.#strays.set(message.dest, excerpt(JSON.stringify(body)));
+      this.#open.get(`${message.dest} ${id}`)?.end(toReply(body));
+    else this.#unmatched.set(message.dest, excerpt(JSON.stringify(body)));
   }
 
   /** Ends the open requests to a node that will not answer. */
@@ -77,7 +77,7 @@ export class Clients {
       if (request.node === node) request.end({ kind: 'lost', error });
   }
 
-  #clientOf(session: string | undefined): Client {
+  #ensureClient(session: string | undefined): Client {
     const known = session === undefined ? undefined : this.#bySession.get(session);
     const client = known ?? { name: `c${this.#byName.size}`, lastId: 0 };
     this.#byName.set(client.name, client);
@@ -86,7 +86,7 @@ export class Clients {
   }
 }
 
-function replyOf(body: JsonObject): Reply {
+function toReply(body: JsonObject): Reply {
   // Programs in Go omit the code when it is 0.
   const { type, code = 0, text } = body;
   if (type !== 'error') return { kind: 'answer', body };

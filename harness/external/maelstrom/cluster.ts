@@ -47,11 +47,13 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
   readonly #network: Network;
   readonly #services: ReadonlyMap<string, Service>;
   readonly #latencies: Random;
-  readonly #clients = new Clients((message) => this.#write(this.member(message.dest), this.#sent(message)));
+  readonly #clients = new Clients((message) =>
+    this.#write(this.member(message.dest), this.#recordSent(message)),
+  );
   /** The last `topology` request to each node, which a restarted node needs again. */
   readonly #topologies = new Map<NodeId, JsonObject>();
   readonly #counts = { lines: 0, operations: 0, messages: 0 };
-  /** Only `kafka` polls. Maelstrom's clients send another mix of requests, and count a commit as part of its poll. */
+  /** Whether the workload is `kafka`. Maelstrom counts its operations differently, so the totals are not comparable. */
   #hasPolls = false;
   #isStopped = false;
 
@@ -144,19 +146,19 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
     const { id } = node;
     const topology = this.#topologies.get(id);
     node.spawn();
-    const flaw =
-      (await this.#greet(node, 'init', { node_id: id, node_ids: this.nodes })) ??
-      (topology && (await this.#greet(node, 'topology', topology)));
-    if (flaw === undefined) {
+    const problem =
+      (await this.#sendSetup(node, 'init', { node_id: id, node_ids: this.nodes })) ??
+      (topology && (await this.#sendSetup(node, 'topology', topology)));
+    if (problem === undefined) {
       node.phase = 'serving';
       return;
     }
     await node.kill();
-    throw new Failure(`${id} did not start: ${flaw}\n  Standard error: ${node.log.lastWords()}`);
+    throw new Failure(`${id} did not start: ${problem}\n  Standard error: ${node.log.lastWords()}`);
   }
 
   /** Sends a setup request, such as `init`. Returns the problem, if any. */
-  async #greet(node: MaelstromNode, type: string, body: JsonObject): Promise<string | undefined> {
+  async #sendSetup(node: MaelstromNode, type: string, body: JsonObject): Promise<string | undefined> {
     const { readyTimeoutMs } = this.#settings;
     const begun = performance.now();
     const reply = await this.#clients.request(node.id, { type, ...body }, readyTimeoutMs);
@@ -186,9 +188,9 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
   /** Uses the link of the real sender, because a node that forwards a request leaves the client in `src`. */
   #route(sender: string, message: Message): void {
     const { src, dest } = message;
-    const line = this.#sent(message);
+    const line = this.#recordSent(message);
     if (this.#clients.has(dest)) {
-      this.#received(line);
+      this.#recordReceived(line);
       this.#clients.receive(message);
       return;
     }
@@ -206,25 +208,25 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
       // A restarting node gets no gossip until it has its topology, but does get answers to its own requests.
       if (node.phase !== 'restarting' || sender === dest || 'in_reply_to' in body) this.#write(node, line);
     } else if (!this.#services.has(sender)) {
-      this.#received(line);
+      this.#recordReceived(line);
       const answer = { ...service(src, body), in_reply_to: body['msg_id'] ?? null };
       this.#route(dest, { src: dest, dest: src, body: answer });
     }
   }
 
   /** The line of a new message. Maelstrom numbers its messages, and some programs require that field. */
-  #sent(message: Message): string {
+  #recordSent(message: Message): string {
     const line = JSON.stringify({ id: this.#counts.lines++, ...message });
     if (this.#settings.print.includes('send')) print(`sent ${line}`);
     return line;
   }
 
-  #received(line: string): void {
+  #recordReceived(line: string): void {
     if (this.#settings.print.includes('receive')) print(`received ${line}`);
   }
 
   #write(node: MaelstromNode, line: string): void {
-    this.#received(line);
+    this.#recordReceived(line);
     node.write(line);
   }
 

@@ -20,7 +20,7 @@ import { excerpt } from './message.ts';
 const QUEUE_BYTES_MAX = 8 * 2 ** 20;
 const LINE_LENGTH_MAX = 16 * 2 ** 20;
 /** How many bad messages to log. A program that makes a mistake usually repeats it in every message. */
-const MISTAKES_LOGGED = 3;
+const BAD_MESSAGES_LOGGED = 3;
 
 export type Program = Pick<NodeProcessPlan, 'command' | 'args' | 'env'>;
 
@@ -45,8 +45,8 @@ export class MaelstromNode extends LocalNode {
   /** Messages that were lost to a full queue. */
   dropped = 0;
   readonly #plan: NodePlan;
-  #unfinished = '';
-  #mistakes = 0;
+  #partialLine = '';
+  #badMessages = 0;
 
   constructor(plan: NodePlan) {
     super(plan.id);
@@ -61,9 +61,9 @@ export class MaelstromNode extends LocalNode {
 
   /** The likely remedy if the node does not answer. */
   get advice(): string {
-    return this.#unfinished === ''
+    return this.#partialLine === ''
       ? 'respond to the message, and flush standard output after each message'
-      : `end each message with a newline; got ${excerpt(this.#unfinished)}`;
+      : `end each message with a newline; got ${excerpt(this.#partialLine)}`;
   }
 
   spawn(): void {
@@ -81,7 +81,7 @@ export class MaelstromNode extends LocalNode {
     });
     this.phase = this.process === undefined ? 'starting' : 'restarting';
     this.process = incarnation;
-    this.#unfinished = '';
+    this.#partialLine = '';
     this.log.started();
     this.log.assertions.follow((hasExited) => assertions.take(hasExited));
     const { stderr } = incarnation.pipes;
@@ -120,30 +120,30 @@ export class MaelstromNode extends LocalNode {
 
   #read(chunk: string): void {
     const lines = chunk.split('\n');
-    lines[0] = this.#unfinished + lines[0];
-    this.#unfinished = lines.pop() ?? '';
+    lines[0] = this.#partialLine + lines[0];
+    this.#partialLine = lines.pop() ?? '';
     for (const line of lines) if (line.trim() !== '') this.#take(line);
-    if (this.#unfinished.length <= LINE_LENGTH_MAX) return;
-    this.#complain(
+    if (this.#partialLine.length <= LINE_LENGTH_MAX) return;
+    this.#reportBadMessage(
       `a message must end with a newline within ${LINE_LENGTH_MAX / 2 ** 20} MiB`,
-      this.#unfinished,
+      this.#partialLine,
     );
-    this.#unfinished = '';
+    this.#partialLine = '';
   }
 
   #take(line: string): void {
     try {
-      const flaw = this.#plan.onLine(line);
-      if (flaw !== undefined) this.#complain(flaw, line);
+      const problem = this.#plan.onLine(line);
+      if (problem !== undefined) this.#reportBadMessage(problem, line);
     } catch (error) {
       // JSON can be nested more deeply than the stack allows.
-      this.#complain(`the message cannot be delivered (${messageOf(error)})`, line);
+      this.#reportBadMessage(`the message cannot be delivered (${messageOf(error)})`, line);
     }
   }
 
-  #complain(flaw: string, line: string): void {
-    if (this.#mistakes++ < MISTAKES_LOGGED)
-      this.log.event('error', 'bad-message', { message: flaw, line: excerpt(line) });
-    if (this.phase === 'starting') this.#plan.onFailure(`${flaw}; got ${excerpt(line)}`);
+  #reportBadMessage(problem: string, line: string): void {
+    if (this.#badMessages++ < BAD_MESSAGES_LOGGED)
+      this.log.event('error', 'bad-message', { message: problem, line: excerpt(line) });
+    if (this.phase === 'starting') this.#plan.onFailure(`${problem}; got ${excerpt(line)}`);
   }
 }

@@ -32,18 +32,18 @@ function error(name: keyof typeof DEFINITE_ERRORS, text: string): JsonObject {
 const keyOf = ({ key = null }: JsonObject): string => canonical(key);
 
 /** Applies a request to the value of its key. Programs in Go omit fields that are null. */
-function apply(request: JsonObject, held: Json | undefined): { answer: JsonObject; written?: Json } {
+function apply(request: JsonObject, stored: Json | undefined): { answer: JsonObject; written?: Json } {
   const { type, value = null, from = null, to = null, create_if_not_exists: creates } = request;
+  const matchesFrom = (): boolean => (stored === undefined ? creates === true : equal(stored, from));
   if (type === 'write') return { answer: { type: 'write_ok' }, written: value };
   if (type !== 'read' && type !== 'cas')
     return { answer: error('not-supported', 'expected read, write or cas') };
-  if (type === 'cas' && (held === undefined ? creates === true : equal(held, from)))
-    return { answer: { type: 'cas_ok' }, written: to };
+  if (type === 'cas' && matchesFrom()) return { answer: { type: 'cas_ok' }, written: to };
   // Programs parse the texts of these two errors, so they are Maelstrom's.
-  if (held === undefined) return { answer: error('key-does-not-exist', 'key does not exist') };
-  if (type === 'read') return { answer: { type: 'read_ok', value: held } };
+  if (stored === undefined) return { answer: error('key-does-not-exist', 'key does not exist') };
+  if (type === 'read') return { answer: { type: 'read_ok', value: stored } };
   return {
-    answer: error('precondition-failed', `current value ${inClojure(held)} is not ${inClojure(from)}`),
+    answer: error('precondition-failed', `current value ${inClojure(stored)} is not ${inClojure(from)}`),
   };
 }
 
@@ -56,25 +56,26 @@ function sequentialStore(lagMax: number, random: Random): Service {
   /** The latest changes, the oldest first. */
   const changes: { readonly key: string; readonly before: Json | undefined }[] = [];
   /** For each client, the state that its last request saw, as a number of changes. */
-  const moments = new Map<string, number>();
-  let now = 0;
+  const seenVersions = new Map<string, number>();
+  let latestVersion = 0;
   return (client, request) => {
     const key = keyOf(request);
-    const lag = random.int(1 + Math.min(lagMax, now - (moments.get(client) ?? 0)));
+    const lag = random.int(1 + Math.min(lagMax, latestVersion - (seenVersions.get(client) ?? 0)));
+    // The first change of the key after the chosen state has the value that the key had in that state.
     const undone = changes.slice(changes.length - lag).find((change) => change.key === key);
-    const held = undone === undefined ? values.get(key) : undone.before;
-    const past = apply(request, held);
-    if (past.written === undefined || (held !== undefined && equal(held, past.written))) {
-      moments.set(client, now - lag);
+    const stored = undone === undefined ? values.get(key) : undone.before;
+    const past = apply(request, stored);
+    if (past.written === undefined || (stored !== undefined && equal(stored, past.written))) {
+      seenVersions.set(client, latestVersion - lag);
       return past.answer;
     }
     const { answer, written } = apply(request, values.get(key));
     if (written !== undefined) {
       if (changes.push({ key, before: values.get(key) }) > lagMax) changes.shift();
       values.set(key, written);
-      now++;
+      latestVersion++;
     }
-    moments.set(client, now);
+    seenVersions.set(client, latestVersion);
     return answer;
   };
 }

@@ -11,8 +11,8 @@ export interface TracerSettings {
   readonly isTracing: boolean;
 }
 
-/** A few tenths of a second. A trial of `races` is short, and gets all. */
-const STACKS = 10_000;
+/** Capturing this many stacks takes a few tenths of a second. A trial of `races` is short, so it captures all. */
+const INITIAL_STACKS = 10_000;
 // The application may fake its timers.
 const { setImmediate } = globalThis;
 
@@ -26,11 +26,11 @@ export function connectToTracer(settings: TracerSettings): void {
     isSending = false;
   };
   const flush = (): void => recorder && send(JSON.stringify(recorder.take()));
-  const obey = (command: string): void => {
+  const runCommand = (command: string): void => {
     flush();
     if (command === 'begin')
       recorder ??= new Recorder({
-        stacks: settings.isTracing ? STACKS : Infinity,
+        stacks: settings.isTracing ? INITIAL_STACKS : Infinity,
         isInside: () => !isSending,
         noted: () => setImmediate(flush),
         outside: (run) => run(),
@@ -39,15 +39,16 @@ export function connectToTracer(settings: TracerSettings): void {
     recorder?.stop();
     recorder = undefined;
   };
-  harness.on('error', () => undefined).on('close', () => obey('end'));
+  harness.on('error', () => undefined).on('close', () => runCommand('end'));
   send(settings.secret);
   harness.on('data', (chunk) => {
     for (const command of String(chunk).trim().split('\n')) {
-      obey(command);
+      runCommand(command);
+      // An empty line acknowledges the command.
       send('');
     }
   });
-  if (settings.isTracing) obey('begin');
+  if (settings.isTracing) runCommand('begin');
   // An uncaught error ends the turn early.
   process.on('exit', flush);
 }

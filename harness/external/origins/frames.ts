@@ -24,10 +24,10 @@ const PLUMBING = [
 /** `prisma generate` may copy it among the user's files. */
 const PRISMA_RUNTIME = /\/(?:prisma|generated)\/(?:.*\/)?runtime\/(?:client|library|binary)\.m?js$/;
 
-const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
+const sourceMaps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
 
 /** By script: the address of its source map, as V8 has read it from the code that really runs. */
-const addresses = new Map<string, string>();
+const sourceMapUrls = new Map<string, string>();
 
 /** Test runners compile in memory, past Node's own loader. Only the debugger knows the maps of such scripts. */
 export function learnSourceMaps(): void {
@@ -35,7 +35,7 @@ export function learnSourceMaps(): void {
   const session = new Session();
   session.connect();
   session.on('Debugger.scriptParsed', ({ params: { url, sourceMapURL } }) => {
-    if (sourceMapURL && !isOfPackage({ file: url })) addresses.set(pathOf(url), sourceMapURL);
+    if (sourceMapURL && !isOfPackage({ file: url })) sourceMapUrls.set(pathOf(url), sourceMapURL);
   });
   session.post('Debugger.enable');
   session.disconnect();
@@ -74,41 +74,47 @@ export function isForConnection(stack: Error): boolean {
 
 /** The user's frames in the first stack that has any, or else those of libraries that are not plumbing. */
 export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[] {
-  const own: StackFrame[] = [];
-  const ofLibraries: StackFrame[] = [];
+  const userFrames: StackFrame[] = [];
+  const libraryFrames: StackFrame[] = [];
   try {
     for (const error of stacks)
-      for (const site of own.length === 0 ? readSites(error) : []) {
+      for (const site of userFrames.length === 0 ? readSites(error) : []) {
         const frame = locate(site);
         const inPackages = frame.file.replace(/.*\/node_modules\//, '');
         if (isOfHarness(frame)) continue;
-        if (!isOfPackage(frame)) own.push(frame);
-        else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibraries.push(frame);
-        if (own.length === FRAMES.kept) break;
+        if (!isOfPackage(frame)) userFrames.push(frame);
+        else if (!PLUMBING.some((names) => names.test(inPackages))) libraryFrames.push(frame);
+        if (userFrames.length === FRAMES.kept) break;
       }
   } catch {
     // The line of this frame is unknown, and a farther one would mislead.
-    return own;
+    return userFrames;
   }
-  return own.length > 0 ? own : ofLibraries.slice(0, FRAMES.keptOfLibraries);
+  return userFrames.length > 0 ? userFrames : libraryFrames.slice(0, FRAMES.keptOfLibraries);
 }
 
 /**
- * For a statement whose own stacks have only plumbing: the user's frames in the last of these stacks that has any. An
- * `await` that they no longer show may be over, and `return` of a lazy query leaves no stack. Then the function's
- * first line stands for it.
+ * The fallback for a statement whose stacks have no frame of the user: returns the user's frames in the latest of the
+ * request's earlier stacks that has any.
  *
- * @param awaiting the stacks of the `await`s of lazy queries that are known not to be over
+ * An `await` that later stacks no longer show may have finished, and the `return` of a lazy query leaves no stack. The
+ * line of such an `await` could be wrong, so the result is then the first line of the enclosing function.
+ *
+ * @param awaiting the stacks of the `await`s of lazy queries that are still pending
  */
 export function findLatestFrames(stacks: readonly Error[], awaiting: WeakSet<Error>): StackFrame[] {
-  const isOwn = (site: NodeJS.CallSite): boolean => !isOfPackage({ file: findFile(site) });
+  const isUserCode = (site: NodeJS.CallSite): boolean => !isOfPackage({ file: findFile(site) });
   // A compiler's helpers, such as `__awaiter`, lie in the user's file and have no line.
-  const latest = stacks.findLast((stack) => readSites(stack).some(isOwn) && findFrames([stack]).length > 0);
-  const site = readSites(latest).find(isOwn);
+  const latest = stacks.findLast(
+    (stack) => readSites(stack).some(isUserCode) && findFrames([stack]).length > 0,
+  );
+  const site = readSites(latest).find(isUserCode);
   if (site?.isAsync() !== true) return findFrames([latest]);
   const isAtSameLine = (other: NodeJS.CallSite | undefined): boolean =>
     other?.getFileName() === site.getFileName() && other.getLineNumber() === site.getLineNumber();
-  const open = stacks.findLast((stack) => awaiting.has(stack) && isAtSameLine(readSites(stack).find(isOwn)));
+  const open = stacks.findLast(
+    (stack) => awaiting.has(stack) && isAtSameLine(readSites(stack).find(isUserCode)),
+  );
   if (open !== undefined) return findFrames([open]);
   return (
     attempt(() => [locate(site, site.getEnclosingLineNumber() ?? 1, site.getEnclosingColumnNumber() ?? 1)]) ??
@@ -136,7 +142,7 @@ function locate(
   const frame = { function: site.getFunctionName() ?? '', file, line, column };
   // Packages seldom include the sources that their maps name.
   if (isOfPackage(frame)) return frame;
-  const found = getOrInsert(maps, script, () => loadMap(script, file));
+  const found = getOrInsert(sourceMaps, script, () => loadMap(script, file));
   if (found === undefined) return frame;
   const entry = found.map.findEntry(line - 1, column - 1);
   if (!('originalSource' in entry)) throw new Error(`${file}:${line} is not in its source map`);
@@ -150,14 +156,13 @@ function loadMap(script: string, file: string): { map: SourceMap; url: URL } | u
   const known = findSourceMap(script);
   if (known) return { map: known, url };
   // Node's own way to run TypeScript keeps the lines. Loaders such as ts-node do not.
-  if (
-    !addresses.has(file) &&
-    /\.[cm]?tsx?$/.test(file) &&
-    (!process.features.typescript || '.ts' in Reflect.get(Module, '_extensions'))
-  )
-    throw new Error(`${file} has no source map`);
+  const isTypeScript = /\.[cm]?tsx?$/.test(file);
+  const usesLoader = (): boolean =>
+    !process.features.typescript || '.ts' in Reflect.get(Module, '_extensions');
+  if (!sourceMapUrls.has(file) && isTypeScript && usesLoader()) throw new Error(`${file} has no source map`);
   const address =
-    addresses.get(file) ?? /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(file, 'utf8'))?.[1];
+    sourceMapUrls.get(file) ??
+    /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(file, 'utf8'))?.[1];
   if (address === undefined) return undefined;
   const inline = /^data:.*?base64,(.*)/.exec(address)?.[1];
   const mapUrl = inline === undefined ? new URL(address, url) : url;

@@ -16,8 +16,11 @@ import { END, type Cause, type Notes, type Settled, type Write } from './recorde
 import { nameAccepted, nameDialled } from '../../cluster/links/connection-name.ts';
 import { followSentRequests, whenConnected } from './requests.ts';
 
-/** Of requests, of connections, and of the notes on a connection that leads to no proxy. Older ones are forgotten. */
+/** How many requests, connections, and notes of one connection are kept. Older ones are forgotten. */
 const KEPT_MAX = 50_000;
+
+/** The longest chain of requests between instances that is followed. */
+const HOPS_MAX = 10;
 
 type Origin = Pick<Statement, 'operation' | 'line' | 'copyOf'>;
 
@@ -36,7 +39,7 @@ interface Entry {
   /** Its place among all statements, in the order of their responses. */
   readonly order: number;
   readonly position: Position;
-  /** Those of the chunk in which it ends. */
+  /** The instance's writes that have carried the statement. */
   writes: readonly Write[];
   origin?: Origin;
 }
@@ -44,19 +47,21 @@ interface Entry {
 export class Origins {
   /** By name: the operation that has sent the request, or the request that has caused it. */
   readonly #requests = new Map<string, number | string | null>();
-  /** For a connection from a proxy, the client's own. For any connection, its latest request. */
+  /** For each connection that a proxy has dialled, the client's connection that it relays. */
   readonly #relayed = new Map<string, string>();
+  /** The latest request on each connection. */
   readonly #latest = new Map<string, string>();
   readonly #connections = new Map<string, Connection>();
   /** The lines that have several callers. Most applications send all statements through one, which tells nothing. */
-  readonly #helpers = new Set<string>();
+  readonly #helperLines = new Set<string>();
+  /** The first caller that was seen for each line. */
   readonly #callers = new Map<string, string>();
   /** For each frame in a library, the different stacks that have it. */
   readonly #stacks = new Map<string, Set<string>>();
   /** The statements on connections of which no instance has told yet. */
-  #early: Entry[] = [];
+  #unmatched: Entry[] = [];
   #count = 0;
-  readonly #busy = new Set<Connection>();
+  readonly #withWaiting = new Set<Connection>();
   /** By text: the statements whose callers went on waiting when their connections ended. A driver may resend them. */
   readonly #orphans = new Map<string, (Entry & { readonly process: object })[]>();
 
@@ -73,7 +78,7 @@ export class Origins {
     const client = nameAccepted(inbound);
     const original = this.#latest.get(client);
     whenConnected(outbound, () => {
-      if (!isCopy) keep(this.#relayed, nameDialled(outbound), client);
+      if (!isCopy) setBounded(this.#relayed, nameDialled(outbound), client);
       else if (original !== undefined) this.#addRequest(`${nameDialled(outbound)}#1`, original);
     });
   }
@@ -82,18 +87,16 @@ export class Origins {
     for (const [request, cause] of requests) this.#addRequest(request, cause);
     for (const { name, number, read, writes, settled } of connections) {
       let connection = this.#connections.get(name);
-      if (connection?.process !== process || connection.number !== number)
-        keep(
-          this.#connections,
-          name,
-          (connection = { process, number, read, writes: [], settled: [], waiting: [] }),
-        );
+      if (connection?.process !== process || connection.number !== number) {
+        connection = { process, number, read, writes: [], settled: [], waiting: [] };
+        setBounded(this.#connections, name, connection);
+      }
       connection.read = read;
       if (connection.writes.length > KEPT_MAX) connection.writes.length = connection.settled.length = 0;
       for (const write of writes) connection.writes.push(write);
-      for (const one of settled) {
-        connection.settled.push(one);
-        this.#learnHelpers(one.frames ?? []);
+      for (const promise of settled) {
+        connection.settled.push(promise);
+        this.#learnHelpers(promise.frames ?? []);
       }
     }
   }
@@ -102,19 +105,22 @@ export class Origins {
    * Takes statements in the order of their responses, and returns them with their origins. Those whose notes may still
    * come are returned by a later call, unless this is the last.
    */
-  join<One extends Statement>(
-    statements: readonly One[],
+  join<Item extends Statement>(
+    statements: readonly Item[],
     isLast: boolean,
-    locate: (statement: One) => Position | undefined = findPosition,
-  ): (readonly [One, Origin])[] {
+    locate: (statement: Item) => Position | undefined = findPosition,
+  ): (readonly [Item, Origin])[] {
     const done: Pick<Entry, 'statement' | 'order' | 'origin'>[] = [];
-    const early = this.#early.splice(0);
+    const unmatched = this.#unmatched.splice(0);
     const enter = (entry: Entry, mayWait: boolean): void => {
       const connection = this.#connections.get(entry.position.ports);
-      (connection?.waiting ?? (mayWait ? this.#early : done)).push(entry);
-      if (connection !== undefined) this.#busy.add(connection);
+      if (connection !== undefined) {
+        connection.waiting.push(entry);
+        this.#withWaiting.add(connection);
+      } else if (mayWait) this.#unmatched.push(entry);
+      else done.push(entry);
     };
-    for (const entry of early) enter(entry, false);
+    for (const entry of unmatched) enter(entry, false);
     for (const statement of statements) {
       const position = locate(statement);
       const order = this.#count++;
@@ -122,49 +128,60 @@ export class Origins {
       else enter({ statement, order, position, writes: [] }, !isLast);
     }
     // A copy comes on a later connection than its original.
-    for (const connection of [...this.#busy].sort((a, b) => a.number - b.number)) {
+    for (const connection of [...this.#withWaiting].sort((a, b) => a.number - b.number)) {
       while (connection.waiting.length > 0 && (isLast || findEnd(connection.waiting[0]) <= connection.read))
         for (const entry of this.#pairNextRead(connection)) done.push(entry);
-      if (connection.waiting.length === 0) this.#busy.delete(connection);
+      if (connection.waiting.length === 0) this.#withWaiting.delete(connection);
     }
-    if (isLast) for (const orphan of [...this.#orphans.values()].flat()) done.push(orphan);
-    if (isLast) this.#orphans.clear();
+    if (isLast) {
+      for (const orphan of [...this.#orphans.values()].flat()) done.push(orphan);
+      this.#orphans.clear();
+    }
     done.sort((a, b) => a.order - b.order);
-    return done.map(({ statement, origin = {} }) => [statement as One, origin]);
+    return done.map(({ statement, origin = {} }) => [statement as Item, origin]);
   }
 
   /** Pairs the oldest statements with the promises of the read that has completed their responses. */
   #pairNextRead({ waiting, writes, settled, process, ...connection }: Connection): Entry[] {
+    // Find the first read that reaches the end of the oldest response. Reads are identified by the bytes read so far.
     const isAfter = ({ read }: Write | Settled): boolean => read >= findEnd(waiting[0]);
     const last = connection.read < findEnd(waiting[0]) ? END : connection.read;
     const read = Math.min(writes.find(isAfter)?.read ?? last, settled.find(isAfter)?.read ?? last);
-    const entries = takeWhile(waiting, (entry) => findEnd(entry) <= read);
-    takeWhile(writes, ({ end }) => end <= entries[0].position.bytes[0]);
+    const entries = removeWhile(waiting, (entry) => findEnd(entry) <= read);
+    removeWhile(writes, ({ end }) => end <= entries[0].position.bytes[0]);
     for (const entry of entries) {
-      const [first, last] = entry.position.bytes.map((byte, at) =>
-        writes.findIndex(({ end }) => end + at > byte),
-      );
-      entry.writes = last < 0 ? [] : writes.slice(first, last + 1);
+      const [startByte, endByte] = entry.position.bytes;
+      const firstWrite = writes.findIndex(({ end }) => end > startByte);
+      const lastWrite = writes.findIndex(({ end }) => end >= endByte);
+      entry.writes = lastWrite < 0 ? [] : writes.slice(firstWrite, lastWrite + 1);
     }
     // A promise that is younger than the statement, or was settled before it, is not the driver's promise for it.
-    const fits = (one: Settled, entry: Entry): boolean => entry.writes.some(({ order }) => one.order < order);
+    const fits = (promise: Settled, entry: Entry): boolean =>
+      entry.writes.some(({ order }) => promise.order < order);
     const readBefore = writes.at(0)?.read ?? END;
-    const calls = takeWhile(settled, (one) => one.read <= read).filter(
-      (one) => one.read > readBefore && entries.some((entry) => fits(one, entry)),
+    const calls = removeWhile(settled, (promise) => promise.read <= read).filter(
+      (promise) => promise.read > readBefore && entries.some((entry) => fits(promise, entry)),
     );
     if (calls.length === 0 && read === END) {
       for (const entry of entries)
         getOrInsert(this.#orphans, entry.statement.text, () => []).push({ ...entry, process });
       return [];
     }
-    const isPaired = calls.length === entries.length && calls.every((one, at) => fits(one, entries[at]));
+    const isPaired =
+      calls.length === entries.length && calls.every((promise, at) => fits(promise, entries[at]));
+    // With more promises than statements, each statement gets only what all the promises agree on.
+    const sharedCandidates = calls.length > entries.length ? calls : [];
     for (const [at, entry] of entries.entries()) {
-      const own = isPaired ? [calls[at]] : calls.length > entries.length ? calls : [];
+      const candidates = isPaired ? [calls[at]] : sharedCandidates;
       // Without a stack, the promise could be another caller's, unless the context of the write agrees.
-      if (own.some(({ frames, cause }) => !frames && !entry.writes.some((write) => write.cause === cause)))
+      if (
+        candidates.some(
+          ({ frames, cause }) => !frames && !entry.writes.some((write) => write.cause === cause),
+        )
+      )
         continue;
-      if (own.length > 0) entry.origin = this.#describe(own);
-      if (own.length === 1) this.#adoptOrphans(entry, own[0], process);
+      if (candidates.length > 0) entry.origin = this.#findCommonOrigin(candidates);
+      if (candidates.length === 1) this.#adoptOrphans(entry, candidates[0], process);
     }
     return entries;
   }
@@ -191,10 +208,10 @@ export class Origins {
   }
 
   /** What all these promises agree on. */
-  #describe(calls: readonly Settled[]): Origin {
+  #findCommonOrigin(calls: readonly Settled[]): Origin {
     const operations = new Set(calls.map(({ cause }) => this.#findOperation(cause)));
     const operation = operations.size === 1 ? [...operations][0] : undefined;
-    const frames = findCommonFrames(calls.map((one) => one.frames ?? []));
+    const frames = findCommonFrames(calls.map((promise) => promise.frames ?? []));
     const frame = this.#pickFrame(frames);
     // Reports get published, and a source map can name any file.
     const line = frame && SCRIPT.test(frame.file) && { column: 1, ...frame };
@@ -202,20 +219,20 @@ export class Origins {
   }
 
   /**
-   * A library reaches its driver through many layers, and is reached through a router. All statements share those, so
-   * its telling frame is the innermost of those that the fewest stacks have.
+   * Picks the frame to report. In the user's code, that is the innermost frame that is not in a shared helper. In a
+   * library, all statements pass the same layers, so it is the innermost of the frames that the fewest stacks have.
    */
   #pickFrame(frames: readonly StackFrame[]): StackFrame | undefined {
     if (!frames.some(isOfPackage))
-      return frames.find((one) => !this.#helpers.has(placeName(one))) ?? frames.at(0);
-    const shares = frames.map((frame) => this.#stacks.get(nameCall(frame))?.size ?? 0);
-    return frames[shares.indexOf(Math.min(...shares))];
+      return frames.find((frame) => !this.#helperLines.has(placeName(frame))) ?? frames.at(0);
+    const stackCounts = frames.map((frame) => this.#stacks.get(nameCall(frame))?.size ?? 0);
+    return frames[stackCounts.indexOf(Math.min(...stackCounts))];
   }
 
   #findOperation(start: Cause): Origin['operation'] {
     let cause: Cause | number = start;
     // Ports are used again, so the chain could be a circle.
-    for (let hops = 0; typeof cause === 'string' && hops < 10; hops++) {
+    for (let hops = 0; typeof cause === 'string' && hops < HOPS_MAX; hops++) {
       const [connection, number]: string[] = cause.split('#');
       cause = this.#requests.get(`${this.#relayed.get(connection) ?? connection}#${number}`);
     }
@@ -224,8 +241,8 @@ export class Origins {
 
   #addRequest(request: string, cause: number | string | null): void {
     const [connection] = request.split('#');
-    keep(this.#requests, request, cause);
-    keep(this.#latest, connection, request);
+    setBounded(this.#requests, request, cause);
+    setBounded(this.#latest, connection, request);
     this.#relayed.delete(connection);
   }
 
@@ -238,7 +255,7 @@ export class Origins {
     }
     const lines = frames.map(placeName);
     for (const [at, caller] of lines.slice(1).entries())
-      if (getOrInsert(this.#callers, lines[at], () => caller) !== caller) this.#helpers.add(lines[at]);
+      if (getOrInsert(this.#callers, lines[at], () => caller) !== caller) this.#helperLines.add(lines[at]);
   }
 }
 
@@ -247,13 +264,13 @@ const nameCall = (frame: StackFrame): string => `${placeName(frame)}:${frame.col
 
 const findEnd = ({ position }: Entry): number => position.received ?? END;
 
-function takeWhile<T>(list: T[], matches: (item: T) => boolean): T[] {
+function removeWhile<T>(list: T[], matches: (item: T) => boolean): T[] {
   const end = list.findIndex((item) => !matches(item));
   return list.splice(0, end < 0 ? list.length : end);
 }
 
 /** Sets the entry as the youngest, and now and then drops the older half. */
-function keep<T>(map: Map<string, T>, key: string, value: T): void {
+function setBounded<T>(map: Map<string, T>, key: string, value: T): void {
   map.delete(key);
   map.set(key, value);
   if (map.size > 2 * KEPT_MAX) for (const old of [...map.keys()].slice(0, KEPT_MAX)) map.delete(old);

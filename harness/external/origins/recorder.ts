@@ -6,7 +6,7 @@
  * So each promise remembers where it was made, and those that a read settles are noted with the position of that read.
  * The harness knows whose response ends there (origins.ts).
  *
- * A connection serves many requests, so what a read starts belongs to none, until it continues a promise.
+ * A connection serves many requests, so code that a read starts belongs to no request until it continues a promise.
  */
 import { createHook, executionAsyncId, executionAsyncResource } from 'node:async_hooks';
 import { Socket } from 'node:net';
@@ -63,9 +63,12 @@ export interface RecorderOptions {
   readonly outside: <T>(run: () => T) => T;
 }
 
+/** The request, or the read from a socket, for which code is running. Asynchronous resources inherit it. */
 interface Context extends Progress {
   readonly cause: Cause;
-  /** Those of its promises so far, if all are captured. An ORM may lose its caller long before it calls the driver. */
+  /**
+   * The stacks of its promises so far, if all are captured. The user's frame may be gone when an ORM calls the driver.
+   */
   readonly stacks: Error[];
   /** Present while a read is handled. */
   readonly connection: Connection | undefined;
@@ -80,25 +83,31 @@ interface Connection {
   /** The asynchronous id of its reads. */
   readId?: number | undefined;
   hasEnded?: true;
-  /** Up to here, it has settled all that it will. */
+  /** The bytes for which all promises have been settled. */
   read: number;
 }
 
-/** The making of a promise. `outer` is that of the promise whose continuation was running. */
+/** Where a promise was created: its place in the request (sampler.ts), and its stack if that was captured. */
+interface CallSite {
+  readonly place: number;
+  readonly stack: Error | undefined;
+}
+
+/** The creation of a promise. `outer` is the site of the promise whose continuation was running then. */
 interface Call {
   readonly order: number;
   readonly context: Context;
-  readonly own: { readonly place: number; readonly stack: Error | undefined };
+  readonly site: CallSite;
   /** How many stacks its context had. */
-  readonly earlier: number;
-  readonly outer: Call['own'] | undefined;
+  readonly earlierStacks: number;
+  readonly outer: CallSite | undefined;
 }
 
 const CONTEXT = Symbol('splitbrain.context');
 const CALL = Symbol('splitbrain.call');
 type Resource = { [CONTEXT]?: Context; [CALL]?: Call | undefined };
 
-const EARLIER_MAX = 1000;
+const EARLIER_STACKS_MAX = 1000;
 const READS = new Set<unknown>(['data', 'readable']);
 const ENDS = new Set<unknown>(['end', 'error', 'close']);
 
@@ -130,7 +139,7 @@ export class Recorder {
     this.#stops = [
       () => hook.disable(),
       promiseHooks.createHook({
-        init: (promise, parent) => this.#noteMade(promise as Resource, parent as Resource),
+        init: (promise, parent) => this.#noteCreated(promise as Resource, parent as Resource),
         settled: (promise) => this.#noteSettled(promise as Resource),
       }) as () => void,
       followReceivedRequests(
@@ -168,28 +177,32 @@ export class Recorder {
   #inherit(type: string, resource: Resource): void {
     const context = this.#findContext();
     // Some drivers finish a read in the next tick. A session of HTTP/2 serves many requests.
-    const isLost = context.connection === undefined ? type === 'HTTP2SESSION' : type !== 'TickObject';
+    const isInRead = context.connection !== undefined;
+    const isLost = isInRead ? type !== 'TickObject' : type === 'HTTP2SESSION';
     resource[CONTEXT] = isLost ? this.#unknown : context;
   }
 
-  #noteMade(promise: Resource, parent: Resource | undefined): void {
-    // No driver settles what `then` and `await` make. But a query builder runs in what an `await` has wrapped it in.
-    const made = parent === undefined ? promise : parent === this.#derived ? parent : undefined;
+  #noteCreated(promise: Resource, parent: Resource | undefined): void {
+    // A driver never settles a promise that `then` or `await` has derived, so those are skipped. The exception is the
+    // promise in which `await` wraps a query builder. It shows as the parent of the very next promise.
+    let tracked: Resource | undefined;
+    if (parent === undefined) tracked = promise;
+    else if (parent === this.#derived) tracked = parent;
     this.#derived = parent && promise;
-    if (made === undefined || !this.#options.isInside()) return;
+    if (tracked === undefined || !this.#options.isInside()) return;
     const context = this.#findContext();
     const place = this.#sampler.count(context);
     // A wrapper such as npm never needs a stack.
     const isWanted = (this.#hasDialled || context.cause !== null) && this.#sampler.wants(place);
-    const outer = (executionAsyncResource() as Resource)[CALL]?.own;
+    const outer = (executionAsyncResource() as Resource)[CALL]?.site;
     const stack = isWanted ? captureStack() : undefined;
     if (stack && this.#keepsStacks(context)) context.stacks.push(stack);
-    if (stack && made === parent) this.#awaiting.add(stack);
-    made[CALL] = {
+    if (stack && tracked === parent) this.#awaiting.add(stack);
+    tracked[CALL] = {
       order: this.#count++,
       context,
-      own: { place, stack },
-      earlier: context.stacks.length,
+      site: { place, stack },
+      earlierStacks: context.stacks.length,
       outer,
     };
   }
@@ -202,32 +215,32 @@ export class Recorder {
     const call = promise[CALL];
     if (call === undefined) return;
     promise[CALL] = undefined;
-    if (call.own.stack !== undefined) this.#awaiting.delete(call.own.stack);
+    if (call.site.stack !== undefined) this.#awaiting.delete(call.site.stack);
     const current = this.#findContext();
     // This stack shows the `await` that ends.
     if (this.#keepsStacks(current)) current.stacks.push(captureStack());
     const { connection } = current;
     if (connection === undefined) return;
-    const { order, context, own, outer, earlier } = call;
-    for (const one of outer === undefined ? [own] : [own, outer])
-      this.#sampler.learn(one.place, one.stack !== undefined);
+    const { order, context, site, outer, earlierStacks } = call;
+    for (const needed of outer === undefined ? [site] : [site, outer])
+      this.#sampler.learn(needed.place, needed.stack !== undefined);
     // A pool hands the connection to its next caller in the same read.
-    if (own.stack !== undefined && isForConnection(own.stack)) return;
+    if (site.stack !== undefined && isForConnection(site.stack)) return;
     const frames =
-      own.stack &&
+      site.stack &&
       this.#options.outside(() => {
-        const found = findFrames([own.stack, outer?.stack]);
+        const found = findFrames([site.stack, outer?.stack]);
         return found.length > 0
           ? found
           : findLatestFrames(
-              context.stacks.slice(Math.max(0, earlier - EARLIER_MAX), earlier),
+              context.stacks.slice(Math.max(0, earlierStacks - EARLIER_STACKS_MAX), earlierStacks),
               this.#awaiting,
             );
       });
     connection.settled.push({ order, cause: context.cause, read: findPosition(connection), frames });
     context.responses++;
     context.promises = 0;
-    this.#change(connection);
+    this.#markChanged(connection);
   }
 
   #noteWrite(socket: Socket, write: () => unknown): unknown {
@@ -236,7 +249,7 @@ export class Recorder {
     if (connection === undefined) return result;
     const { cause } = this.#findContext();
     connection.writes.push({ order: this.#count++, cause, read: socket.bytesRead, end: socket.bytesWritten });
-    this.#change(connection);
+    this.#markChanged(connection);
     return result;
   }
 
@@ -259,7 +272,7 @@ export class Recorder {
       connection.name = nameDialled(socket);
       connection.readId = (Reflect.get(socket, '_handle') as { getAsyncId(): number }).getAsyncId();
       this.#reads.set(connection.readId, createContext(undefined, connection));
-      this.#change(connection);
+      this.#markChanged(connection);
     });
     return connection;
   }
@@ -275,7 +288,7 @@ export class Recorder {
       this.#reads.delete(connection.readId);
     }
     if (connection !== undefined && event === 'close') {
-      this.#change(connection, END);
+      this.#markChanged(connection, END);
       this.#connections.delete(socket);
     }
     const outer = this.#emitting;
@@ -287,7 +300,7 @@ export class Recorder {
     }
   }
 
-  #change(connection: Connection, read = connection.socket.bytesRead): void {
+  #markChanged(connection: Connection, read = connection.socket.bytesRead): void {
     connection.read = Math.max(connection.read, read);
     if (this.#changed.size === 0) this.#options.noted();
     this.#changed.add(connection);

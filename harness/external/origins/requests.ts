@@ -35,7 +35,7 @@ export function followReceivedRequests(received: (request: string) => void): () 
   return listen({ 'http.server.request.start': ({ socket }) => received(name(socket)) });
 }
 
-/** A socket has no port before. */
+/** Runs the function once the socket has its local port, which it lacks while it connects. */
 export function whenConnected(socket: Socket, run: () => void): void {
   if (socket.connecting) socket.prependOnceListener('connect', run);
   else run();

@@ -1,8 +1,10 @@
 /**
- * Decides for which promises the stack is captured. That takes 30 µs, and a request may make hundreds of promises for
- * each statement. But requests repeat themselves: if a driver has made the 57th promise after the second response, it
- * will do so again. So all stacks are captured at first, and for a while after one was missing, and otherwise only
- * those at such places.
+ * Decides for which promises the stack is captured. A capture takes 30 µs, and a request may create hundreds of
+ * promises for each statement. But requests repeat themselves: if the driver's promise was the 57th after the second
+ * response, it will be so again. These two counts are the promise's *place*.
+ *
+ * All stacks are captured at first, and for a while after a needed one was missing. Otherwise, only the stacks at
+ * places that were needed before are captured.
  */
 
 /** How far a request has got. */

@@ -55,9 +55,9 @@ export async function withOrigins<T>(
   return [
     result,
     (sent) => {
-      const found = new Map(origins.join(sent, true, (one) => one));
-      return sent.map((one) => {
-        const line = found.get(one)?.line;
+      const found = new Map(origins.join(sent, true, (statement) => statement));
+      return sent.map((statement) => {
+        const line = found.get(statement)?.line;
         return line && withoutPasswords(placeAt(line));
       });
     },
@@ -91,7 +91,7 @@ export class ProcessTracer implements Tracer {
   origins = new Origins();
   readonly #server = createServer((socket) => this.#accept(socket));
   readonly #sockets = new Set<Socket>();
-  /** For each process, those who wait for its responses. */
+  /** For each process, the callbacks that wait for it to acknowledge a command, oldest first. */
   readonly #processes = new Map<Socket, (() => void)[]>();
   /** Keeps other programs of this machine from naming files for the report. */
   readonly #secret = randomUUID();
@@ -119,16 +119,16 @@ export class ProcessTracer implements Tracer {
 
   /** @param otherScript runs after the tracer's own */
   addPreload(launch: Launch, directory: string, otherScript = ''): Launch {
-    const { NODE_OPTIONS: own = '' } = launch.env as Partial<Launch['env']>;
+    const { NODE_OPTIONS: nodeOptions = '' } = launch.env as Partial<Launch['env']>;
     // With these flags, Node would refuse to load the script, or to let it capture stacks.
-    if (/--((experimental-)?permission|frozen-intrinsics)\b/.test([own, launch.args].join(' ')))
+    if (/--((experimental-)?permission|frozen-intrinsics)\b/.test([nodeOptions, launch.args].join(' ')))
       return launch;
     const settings = JSON.stringify(this.settings);
     return {
       ...launch,
       env: {
         ...launch.env,
-        NODE_OPTIONS: `--require ${JSON.stringify(join(directory, PRELOAD_FILE))} ${own}`.trim(),
+        NODE_OPTIONS: `--require ${JSON.stringify(join(directory, PRELOAD_FILE))} ${nodeOptions}`.trim(),
       },
       files: {
         ...launch.files,

@@ -1,6 +1,6 @@
 /**
- * A node that runs in a container beside local processes. It has ports on loopback, so the proxies in front of it take
- * it for one more local program. The subclasses make the container.
+ * A node that runs in a container beside local processes. It has ports on loopback, so the proxies in front of it treat
+ * it like a local program. The subclasses make the container.
  *
  * All else goes through Docker's API. Docker Desktop keeps containers in a virtual machine, where this machine reaches
  * neither their addresses nor their processes, and where mounted files have other owners.

@@ -22,7 +22,7 @@ export interface InContainer {
 }
 
 /** Stands for the name and the addresses of every other node. */
-const PEER = 'peer.invalid';
+const PEER_MARKER = 'peer.invalid';
 
 /** Throws a UsageError unless the role's nodes work as containers that only this machine connects to. */
 export function requireContainable(
@@ -46,24 +46,27 @@ function findObstacle(
   machine: Machine,
 ): string | undefined {
   if ((role.spec.members ?? role.spec.upgrade) !== undefined) return 'it has `members` or an `upgrade`';
-  if (namesPeers(role, roles)) return 'it connects to other nodes';
+  if (refersToPeers(role, roles)) return 'it connects to other nodes';
   // If Docker is missing, the runtime's probe says so.
   return publishesElsewhere(findEngine(), machine)
     ? 'Docker publishes its ports on another machine'
     : undefined;
 }
 
-/** Whether a node is told of another one. It could not reach that: the proxies listen on this machine's loopback. */
-function namesPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRole<Role>[]): boolean {
+/**
+ * Whether a node's arguments, variables or files refer to another node. A container could not reach that node, because
+ * the proxies listen on this machine's loopback. The test fills in a marker for each peer, and looks for it.
+ */
+function refersToPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRole<Role>[]): boolean {
   return nodes.some((node) => {
     const placed = listPeers(roles, node, (peer) => {
-      const address = `${peer === node ? 'localhost' : PEER}:1`;
+      const address = `${peer === node ? 'localhost' : PEER_MARKER}:1`;
       return Object.fromEntries(
         portNames(findRole(roles, peer)?.spec ?? spec).map((name) => [name, address]),
       );
     });
     const mark = (peers: Placement['nodes']): Placement['nodes'] =>
-      peers.map((peer) => (peer.id === node ? peer : { ...peer, id: PEER }));
+      peers.map((peer) => (peer.id === node ? peer : { ...peer, id: PEER_MARKER }));
     const launch = launchOf(spec, {
       ...placed,
       nodes: mark(placed.nodes),
@@ -76,7 +79,7 @@ function namesPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRol
     const others = roles.flatMap((other) => other.nodes).filter((other) => other !== node);
     const asHost = new RegExp(`(?:["@=]|//)(?:${others.join('|')})(?:"|:\\d|/)`);
     const text = JSON.stringify([launch.args, Object.values(launch.env), Object.values(launch.files)]);
-    return text.includes(PEER) || asHost.test(text);
+    return text.includes(PEER_MARKER) || asHost.test(text);
   });
 }
 

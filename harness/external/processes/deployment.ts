@@ -93,14 +93,16 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
     this.#containers = new Containers(plan, site);
-    this.fileCalls = traceProcesses((node) => this.#local(node), this.#marks);
+    this.fileCalls = traceProcesses((node) => this.#getLocalNode(node), this.#marks);
     this.power = new Power(
-      createLocalDiskFaults((node) => this.#local(node)),
+      createLocalDiskFaults((node) => this.#getLocalNode(node)),
       site,
       findStraceObstacle() ?? this.fileCalls,
     );
     this.disks = this.power.disks;
-    this.links = new ProxyNetwork(plan.nodes, plan.seed, (everywhere) => takeCensus(this.#all, everywhere));
+    this.links = new ProxyNetwork(plan.nodes, plan.seed, (everywhere) =>
+      takeCensus(this.#allMembers, everywhere),
+    );
     this.#pings = new Pings(plan.nodes, this.links);
   }
 
@@ -109,7 +111,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   }
 
   get notes(): readonly string[] {
-    return this.#all.flatMap((node) => (node instanceof TestcontainerNode ? [...node.notes] : []));
+    return this.#allMembers.flatMap((node) => (node instanceof TestcontainerNode ? [...node.notes] : []));
   }
 
   findLinkMiss(): Miss | undefined {
@@ -117,7 +119,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   }
 
   hasFiles(node: NodeId): boolean {
-    return this.#local(node).disk.hasFiles();
+    return this.#getLocalNode(node).disk.hasFiles();
   }
 
   async start(): Promise<void> {
@@ -133,7 +135,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#fileGuardScript = await this.#plan.prepareFileGuard?.();
     for (const { id, role } of members) await this.#openStatementProxy(this.member(id), role);
     for (const { id, role } of members) await this.#prepare(this.member(id), role);
-    await settleAll(this.#all.map((node) => this.#site.launch(node.id, () => node.start())));
+    await settleAll(this.#allMembers.map((node) => this.#site.launch(node.id, () => node.start())));
   }
 
   statements(database: NodeId): Remote<StatementProxy> {
@@ -166,7 +168,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   }
 
   async hasSucceeded(node: NodeId): Promise<boolean> {
-    return this.#local(node).hasSucceeded();
+    return this.#getLocalNode(node).hasSucceeded();
   }
 
   async restart(node: NodeId): Promise<void> {
@@ -180,13 +182,13 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
 
   async collect({ disks, except = [] }: Parameters<Deployment['collect']>[0]): Promise<void> {
     if (!disks) return;
-    for (const node of this.#all.filter(({ id }) => !except.includes(id)))
+    for (const node of this.#allMembers.filter(({ id }) => !except.includes(id)))
       await node.storeData(join(this.#plan.directory, 'nodes', node.id, 'data'));
   }
 
   async stop(): Promise<void> {
     try {
-      await settleAll(this.#all.map((node) => node.stop())).finally(() => this.#containers.remove());
+      await settleAll(this.#allMembers.map((node) => node.stop())).finally(() => this.#containers.remove());
       await this.power.idle();
       this.#marks.remove();
     } finally {
@@ -214,7 +216,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
         return this.#pings.connections(node.id);
       case 'disk': {
         const { file, offset } = BYTE.parse(body);
-        return { byte: this.#local(id).disk.byte(file, offset) ?? null };
+        return { byte: this.#getLocalNode(id).disk.byte(file, offset) ?? null };
       }
       default:
         throw new Error(`local processes have no probe "${name}"`);
@@ -245,8 +247,8 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   async #prepare(node: Member, role: LocalRole): Promise<void> {
     const peers = await this.#listPeers(node.id);
     if (node instanceof ContainerMember) return node.make(peers);
-    const own = { data: node.disk.path, config: node.config, listen: this.addresses(node.id).reach };
-    this.#placed.set(node.id, { role, placement: { ...peers, ...own } });
+    const ownPlacement = { data: node.disk.path, config: node.config, listen: this.addresses(node.id).reach };
+    this.#placed.set(node.id, { role, placement: { ...peers, ...ownPlacement } });
     this.#install(node.id, FIRST_STAGE);
     if (!isBehindBarrier(role.spec)) return;
     const guardsFiles = this.#plan.prepareFileGuard !== undefined && !isBystander(role.spec);
@@ -260,7 +262,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
 
   /** A connection to any other port passes a relay of the barrier, where a census could not follow it. */
   #listOwnPorts(peers: Pick<Placement, 'roles'>): number[] {
-    const direct = this.#all.flatMap((node) => [...node.ports.values()].map(({ port }) => port));
+    const direct = this.#allMembers.flatMap((node) => [...node.ports.values()].map(({ port }) => port));
     const specs = this.#roles.map(({ spec }) => spec);
     return [...direct, ...listPorts(peers, specs), ...(this.tracer ? [this.tracer.settings.port] : [])];
   }
@@ -272,7 +274,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     const traced = isInstance
       ? this.tracer?.addPreload(launch, placement.config, this.#fileGuardScript)
       : undefined;
-    this.#local(node).install(traced ?? launch, stage.isUpgraded ? role.upgraded : undefined);
+    this.#getLocalNode(node).install(traced ?? launch, stage.isUpgraded ? role.upgraded : undefined);
   }
 
   async #openStatementProxy(
@@ -313,12 +315,12 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     for (const { nodes, spec } of this.#roles)
       for (const peer of nodes) {
         const isShared = spec.addresses !== 'per-peer' || peer === id;
-        const usual = isShared
+        const addresses = isShared
           ? this.addresses(peer).advertised
           : await this.#openProxies([id], this.member(peer));
         const entrance = this.#entrances.get(linkName({ from: id, to: peer }));
         reach.set(peer, {
-          ...usual,
+          ...addresses,
           ...(entrance && { [portNames(spec)[0]]: `${LOOPBACK}:${entrance.port}` }),
         });
       }
@@ -336,13 +338,13 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   }
 
   /** For jobs, which are never containers, and for faults that a runtime with containers does not offer. */
-  #local(id: NodeId): ServiceNode {
+  #getLocalNode(id: NodeId): ServiceNode {
     const node = this.member(id);
     assert(node instanceof ServiceNode, `${id} runs in a container`);
     return node;
   }
 
-  get #all(): Member[] {
+  get #allMembers(): Member[] {
     return [...this.members.values()];
   }
 }

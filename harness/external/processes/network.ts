@@ -24,7 +24,10 @@ export class ProxyNetwork {
   readonly #gates: ReadonlyMap<string, Gate>;
   readonly #proxy = new TcpProxy<Relay>();
   /** Connections whose dialler is unknown. The whole machine is searched for each only once. */
-  readonly #unknown = new Map<Relay, { readonly name: string; readonly to: NodeId; wasSought: boolean }>();
+  readonly #unidentified = new Map<
+    Relay,
+    { readonly name: string; readonly to: NodeId; wasSought: boolean }
+  >();
   /** For each link, a connection that was seen to bypass the proxies. */
   readonly #bypasses = new Map<string, Census['direct'][number]>();
   readonly #proxyPorts = new Set<number>();
@@ -52,7 +55,8 @@ export class ProxyNetwork {
       const seen = `${this.#udpUser} receives UDP at its \`reach\` address, and the proxies carry only TCP`;
       return { why: `${seen}; ${USE_OTHER_RUNTIME}`, isBypassed: true };
     }
-    if (this.#hasCarried || [...this.#unknown.keys()].some(({ gates }) => gates.length > 0)) return undefined;
+    if (this.#hasCarried || [...this.#unidentified.keys()].some(({ gates }) => gates.length > 0))
+      return undefined;
     return {
       why: `no node connected to the \`reach\` address of another over TCP, so the fault met no traffic; ${USE_REACH}`,
     };
@@ -69,9 +73,10 @@ export class ProxyNetwork {
     const proxyPort = await this.#proxy.listen((inbound) => {
       const relay = new Relay(inbound, route);
       const name = connectionName(inbound.remotePort, inbound.localPort);
-      this.#unknown.set(relay, { name, to, wasSought: false });
-      void relay.closed.then(() => this.#settle(relay));
-      if (relay.gates.some(({ hasFault }) => hasFault)) void this.#identify().then(() => relay.open(port()));
+      this.#unidentified.set(relay, { name, to, wasSought: false });
+      void relay.closed.then(() => this.#markIdentified(relay));
+      if (relay.gates.some(({ hasFault }) => hasFault))
+        void this.#identifyDiallers().then(() => relay.open(port()));
       else relay.open(port());
       return relay;
     });
@@ -84,7 +89,7 @@ export class ProxyNetwork {
     return {
       route: this.#route([from], to),
       accepted: (relay) => {
-        this.#settle(relay);
+        this.#markIdentified(relay);
         this.#proxy.track(relay);
       },
     };
@@ -118,7 +123,7 @@ export class ProxyNetwork {
   async reset(links: readonly Link[]): Promise<void> {
     const gates = new Set(links.map((link) => this.#gate(link)));
     const open = [...this.#proxy.connections];
-    await this.#identify();
+    await this.#identifyDiallers();
     for (const relay of open) if (relay.gates.some((gate) => gates.has(gate))) relay.reset();
   }
 
@@ -129,20 +134,20 @@ export class ProxyNetwork {
 
   async #change(links: readonly Link[], change: Partial<Pick<Gate, 'isCut' | 'shape'>>): Promise<void> {
     const gates = links.map((link) => this.#gate(link));
-    await this.#identify();
+    await this.#identifyDiallers();
     for (const gate of gates) Object.assign(gate, change);
     for (const relay of this.#proxy.connections) relay.proceed();
     // Connections may have arrived during the census.
-    if (this.#unknown.size > 0) await this.#identify();
+    if (this.#unidentified.size > 0) await this.#identifyDiallers();
   }
 
   /** Finds out who opened each unknown connection. Calls that arrive during a lookup share the next lookup. */
-  #identify(): Promise<void> {
+  #identifyDiallers(): Promise<void> {
     this.#nextLookup ??= this.#lastLookup.then(async () => {
       this.#nextLookup = undefined;
-      const fresh = [...this.#unknown].filter(([, { wasSought }]) => !wasSought);
+      const fresh = [...this.#unidentified].filter(([, { wasSought }]) => !wasSought);
       await this.#lookUp(false);
-      if (fresh.some(([relay]) => this.#unknown.has(relay))) await this.#lookUp(true);
+      if (fresh.some(([relay]) => this.#unidentified.has(relay))) await this.#lookUp(true);
       for (const [, connection] of fresh) connection.wasSought = true;
     });
     this.#lastLookup = this.#nextLookup;
@@ -150,14 +155,14 @@ export class ProxyNetwork {
   }
 
   async #lookUp(everywhere: boolean): Promise<void> {
-    const sought = [...this.#unknown];
+    const sought = [...this.#unidentified];
     // If the census fails, the connections keep all their gates.
     const census = await this.#takeCensus(everywhere).catch(() => undefined);
     for (const [relay, { name, to }] of sought) {
       const holder = census?.holders.get(name);
       if (holder === undefined) continue;
       relay.route = this.#route(holder.node === undefined ? [] : [holder.node], to);
-      this.#settle(relay);
+      this.#markIdentified(relay);
       relay.proceed();
     }
     for (const direct of census?.direct ?? [])
@@ -167,8 +172,8 @@ export class ProxyNetwork {
   }
 
   /** Call when the connection's route is final. That of a client, or of a node to itself, has no gates. */
-  #settle(relay: Relay): void {
-    this.#unknown.delete(relay);
+  #markIdentified(relay: Relay): void {
+    this.#unidentified.delete(relay);
     this.#hasCarried ||= relay.gates.length > 0;
   }
 

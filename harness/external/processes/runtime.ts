@@ -17,7 +17,14 @@ import { UsageError } from '../../base/errors.ts';
 import { CLOCK_CONDITIONS } from '../probes.ts';
 import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
-import { REPLACE_TESTCONTAINER, mayBeContainer, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
+import {
+  type PlacedRole,
+  REPLACE_TESTCONTAINER,
+  mayBeContainer,
+  mergeProtocols,
+  placeRoles,
+  withRoles,
+} from '../roles.ts';
 import { findStraceObstacle, withStrace } from '../strace/abilities.ts';
 import type { Role, Roles, Service } from '../system.ts';
 import { requireContainable, withContainers } from './container-role.ts';
@@ -36,60 +43,41 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
   const preparation = hasTestcontainer ? REPLACE_TESTCONTAINER : 'give the service an `image`';
   const useDocker = `${lacksImage ? `${preparation} and ` : ''}use --runtime docker`;
   const hasClock = roles.every(({ spec }) => spec.clock !== undefined);
-  const specs = roles.map(({ spec }) => spec);
-  const located = roles.map((role): Pick<LocalRole, 'spec' | 'program'> => {
-    const { name } = role;
-    try {
-      const spec = { ...role.spec, ...role.spec.locate?.() };
-      return {
-        spec,
-        program: findProgram(spec, base, name === '' ? 'system' : `${name}: system`, useDocker),
-      };
-    } catch (error) {
-      if (!(error instanceof UsageError && machine !== undefined && mayBeContainer(role.spec, specs)))
-        throw error;
-      const withoutCommand =
-        role.spec.container === undefined ? 'it has no command' : 'it is a testcontainer(…)';
-      const reason =
-        role.spec.command === undefined ? withoutCommand : error.message.replace(`${name}: `, '');
-      requireContainable(role, roles, machine, reason, useDocker);
-      return { spec: role.spec, program: { reason, base } };
-    }
-  });
+  const located = roles.map((role) => locateRole(role, { roles, base, machine, useDocker }));
   const commands = located.flatMap(({ program }) => ('command' in program ? program.command : []));
-  const reasons = new Map(
+  const containerReasons = new Map(
     located.flatMap(({ program }, at) => ('reason' in program ? [[roles[at].name, program.reason]] : [])),
   );
   const remedy = hasTestcontainer
     ? useDocker
     : 'install the program on this machine, or use --runtime docker';
-  const contained = [...reasons.keys()].join(', ');
-  const outOfReach =
-    reasons.size === 0
+  const contained = [...containerReasons.keys()].join(', ');
+  const containerObstacle =
+    containerReasons.size === 0
       ? undefined
       : `the files and system calls of ${contained} are in a container: ${remedy}`;
   const findUpgrade = (role: Role): Program =>
     findProgram({ ...role, ...role.upgrade }, base, 'system.upgrade', useDocker);
   const abilities = getAbilities('externalProcess');
-  const ofContainers = [...getAbilities('externalDocker').keys()].filter(
+  const dockerOnlyAbilities = [...getAbilities('externalDocker').keys()].filter(
     (ability) => !abilities.has(ability),
   );
-  const plain: Runtime = {
+  const withAllAbilities: Runtime = {
     ...processRuntime,
     summary: 'local processes for each node, a proxy in front of every port; needs neither root nor Docker',
     abilities,
     lacks: {
-      ...explainLack(ofContainers, useDocker),
+      ...explainLack(dockerOnlyAbilities, useDocker),
       clock: hasClock ? useDocker : `clock faults need containers, ${CLOCK_CONDITIONS}`,
       corrupt: 'TCP hides corrupt packets from a program',
     },
-    probe: () => availability(commands.join(', ')),
+    probe: () => probeMachine(commands.join(', ')),
     create(plan) {
       const local = placeRoles(given, plan.nodes).map((role, at) => ({
         ...role,
         ...located[at],
         upgraded:
-          plan.abilities?.has('upgrade') === true && !reasons.has(role.name)
+          plan.abilities?.has('upgrade') === true && !containerReasons.has(role.name)
             ? findUpgrade(located[at].spec)
             : undefined,
       }));
@@ -98,12 +86,41 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
     },
   };
   const powered = withoutAbilities(
-    withoutAbilities(plain, listAbilities('files'), outOfReach),
+    withoutAbilities(withAllAbilities, listAbilities('files'), containerObstacle),
     ['power'],
-    outOfReach ?? loopDiskObstacle(),
+    containerObstacle ?? loopDiskObstacle(),
   );
-  const runtime = withStrace(powered, outOfReach ?? findStraceObstacle());
-  return withRoles(withContainers(runtime, reasons), roles);
+  const runtime = withStrace(powered, containerObstacle ?? findStraceObstacle());
+  return withRoles(withContainers(runtime, containerReasons), roles);
+}
+
+interface LocateOptions {
+  readonly roles: readonly PlacedRole<Role>[];
+  readonly base: string;
+  readonly machine: Machine | undefined;
+  /** The remedy for messages. */
+  readonly useDocker: string;
+}
+
+/** Finds the role's program on this machine, or else decides that the role runs in a container. */
+function locateRole(
+  role: PlacedRole<Role>,
+  { roles, base, machine, useDocker }: LocateOptions,
+): Pick<LocalRole, 'spec' | 'program'> {
+  const { name } = role;
+  try {
+    const spec = { ...role.spec, ...role.spec.locate?.() };
+    return { spec, program: findProgram(spec, base, name === '' ? 'system' : `${name}: system`, useDocker) };
+  } catch (error) {
+    const specs = roles.map(({ spec }) => spec);
+    if (!(error instanceof UsageError) || machine === undefined || !mayBeContainer(role.spec, specs))
+      throw error;
+    const withoutCommand =
+      role.spec.container === undefined ? 'it has no command' : 'it is a testcontainer(…)';
+    const reason = role.spec.command === undefined ? withoutCommand : error.message.replace(`${name}: `, '');
+    requireContainable(role, roles, machine, reason, useDocker);
+    return { spec: role.spec, program: { reason, base } };
+  }
 }
 
 /** @param field names the role in messages */
@@ -123,7 +140,7 @@ function findProgram(role: Role, base: string, field: string, useDocker: string)
   };
 }
 
-async function availability(command: string): Promise<Availability> {
+async function probeMachine(command: string): Promise<Availability> {
   const signals = await processRuntime.probe();
   if (!signals.available) return signals;
   if (HAS_PROC || findOnPath('lsof') !== undefined)

@@ -28,15 +28,14 @@ import { ContainerMember } from './container-member.ts';
 const PUBLISHING = { withinMs: 10_000, everyMs: 50 };
 
 export class TestcontainerNode extends ContainerMember {
-  /** Those that lead to the node, and get its credentials. The deployment adds those of its proxies. */
+  /** The addresses that lead to the node, under which its credentials are stored. The deployment adds its proxies'. */
   readonly addresses: string[] = [];
   readonly notes = new Set<string>();
   protected innerPort = 0;
   readonly #spec: Testcontainer;
   readonly #relay = new TcpProxy<Relay>();
   #published: number | undefined;
-  /** Why a restart loses data. */
-  #volatility: string | undefined;
+  #dataLossReason: string | undefined;
 
   constructor(id: NodeId, run: EngineRun, site: Site, spec: Testcontainer) {
     super(id, run, site);
@@ -73,12 +72,13 @@ export class TestcontainerNode extends ContainerMember {
       relay.open(this.isDown ? undefined : this.#published);
       return relay;
     }, port);
-    this.#volatility = await findVolatility(details, DATABASES[this.#spec.protocol ?? 'bytes'], address);
+    this.#dataLossReason = await findVolatility(details, DATABASES[this.#spec.protocol ?? 'bytes'], address);
   }
 
   async start(): Promise<void> {
     if (!this.isDown) return;
-    if (this.#volatility !== undefined) this.notes.add(`${this.id} was restarted, ${this.#volatility}.`);
+    if (this.#dataLossReason !== undefined)
+      this.notes.add(`${this.id} was restarted, ${this.#dataLossReason}.`);
     // Another container may have the old port by now.
     this.#published = undefined;
     await this.program.start();
@@ -110,7 +110,7 @@ export class TestcontainerNode extends ContainerMember {
   }
 
   async #findPublishedPort(): Promise<void> {
-    const look = async (): Promise<number | undefined> => {
+    const readPort = async (): Promise<number | undefined> => {
       const ports: Partial<Record<string, Docker.PortBinding[] | null>> = {
         ...(await this.#inspect()).NetworkSettings.Ports,
       };
@@ -118,7 +118,7 @@ export class TestcontainerNode extends ContainerMember {
       const binding = ports[`${this.innerPort}/tcp`]?.find(({ HostIp }) => HostIp !== '::');
       return binding && Number(binding.HostPort);
     };
-    this.#published = await poll(look, (port) => port !== undefined || this.isDown, PUBLISHING);
+    this.#published = await poll(readPort, (port) => port !== undefined || this.isDown, PUBLISHING);
   }
 }
 

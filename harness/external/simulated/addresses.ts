@@ -16,7 +16,7 @@ import type { Role } from '../system.ts';
 import type { SimulatedRole } from './target-copy.ts';
 
 export class SimulatedAddresses {
-  readonly #own = new Map<NodeId, Record<string, string>>();
+  readonly #byNode = new Map<NodeId, Record<string, string>>();
   /** The ports of the statement proxies, by link. */
   readonly #entrances = new Map<string, number>();
   readonly #callers: readonly NodeId[];
@@ -42,7 +42,7 @@ export class SimulatedAddresses {
           name,
           allocate(role, id, name, index === 0),
         ]);
-        this.#own.set(id, Object.fromEntries(ports) as Record<string, string>);
+        this.#byNode.set(id, Object.fromEntries(ports) as Record<string, string>);
         for (const from of role.spec.protocol === undefined ? [] : this.#callers)
           this.#entrances.set(linkName({ from, to: id }), tcp.declare(id));
       }
@@ -50,7 +50,7 @@ export class SimulatedAddresses {
 
   /** The address of the node's first port. Undefined if it has none. */
   findFirst(node: NodeId): { readonly host: string; readonly port: number } | undefined {
-    const first = Object.values(requireNode(this.#own, node)).at(0);
+    const first = Object.values(requireNode(this.#byNode, node)).at(0);
     return first === undefined ? undefined : hostAndPort(first);
   }
 
@@ -64,9 +64,11 @@ export class SimulatedAddresses {
   }
 
   reach(from: NodeId, to: NodeId): Addresses {
-    const own = requireNode(this.#own, to);
+    const direct = requireNode(this.#byNode, to);
     const entrance = this.#entrances.get(linkName({ from, to }));
-    return entrance === undefined ? own : { ...own, [Object.keys(own)[0]]: `${LOOPBACK}:${entrance}` };
+    return entrance === undefined
+      ? direct
+      : { ...direct, [Object.keys(direct)[0]]: `${LOOPBACK}:${entrance}` };
   }
 }
 

@@ -35,10 +35,10 @@ const NODE = /^(?:node|nodejs|tsx|ts-node)$/;
 /** By command or preloaded package. The simulator does not load these, but compiles as they do. */
 const COMPILERS: Readonly<Partial<Record<string, Compiler>>> = { tsx: 'tsx', 'ts-node': 'tsc' };
 /** Flags of `ts-node` that only change how it compiles. */
-const CHECKS = /^(?:-T|--transpile-only|--files|--swc)$/;
+const TS_NODE_FLAG = /^(?:-T|--transpile-only|--files|--swc)$/;
 const TAKES_VALUE = /^(?:-r|--require|--import|--env-file(?:-if-exists)?|--disable-warning)$/;
 /** These change nothing that a simulated program could notice. */
-const HARMLESS =
+const HARMLESS_FLAG =
   /^--(?:enable-source-maps|no-warnings|no-deprecation|disable-warning|trace-.*|.*space.size|.*-types)$/;
 const SHELL_SYNTAX = /[&|;<>$`"'*\\()]/;
 
@@ -81,8 +81,8 @@ function parseNodeArguments(given: readonly string[], { env, cwd }: Place, launc
   const fromFiles = {};
   while (words.at(0)?.startsWith('-') === true) {
     const [flag, ...rest] = words.splice(0, 1)[0].split('=');
-    if (CHECKS.test(flag)) continue;
-    if (HARMLESS.test(flag) && (rest.length > 0 || !TAKES_VALUE.test(flag))) continue;
+    if (TS_NODE_FLAG.test(flag)) continue;
+    if (HARMLESS_FLAG.test(flag) && (rest.length > 0 || !TAKES_VALUE.test(flag))) continue;
     if (!TAKES_VALUE.test(flag)) throw cannotSimulate(`Node's flag ${flag} is not simulated`);
     const value = rest.length > 0 ? rest.join('=') : (words.shift() ?? '');
     if (flag === '--env-file' && !existsSync(resolve(cwd, value)))
@@ -90,7 +90,8 @@ function parseNodeArguments(given: readonly string[], { env, cwd }: Place, launc
     const preloaded = COMPILERS[value.split('/')[0]];
     if (flag.startsWith('--env-file')) Object.assign(fromFiles, parseEnv(tryReadFile(resolve(cwd, value))));
     else if (preloaded !== undefined) compiler = preloaded;
-    else if (!HARMLESS.test(flag)) (flag === '--import' ? preloads : requires).push(value);
+    else if (flag === '--import') preloads.push(value);
+    else if (!HARMLESS_FLAG.test(flag)) requires.push(value);
   }
   if (words.length === 0) throw cannotSimulate('the command names no script');
   const execArgv = given.slice(0, -words.length);
@@ -155,20 +156,18 @@ function parsePackageScript(given: readonly string[], place: Place): NodeCommand
   if (typeof script !== 'string') throw cannotSimulate(`${file} has no script "${name}"`);
   if (SHELL_SYNTAX.test(script) || /\b(?:npm|pnpm|yarn) /.test(script) || `pre${name}` in scripts)
     throw cannotSimulate(`the script "${name}" of ${file} needs a shell or other scripts`);
-  const all = splitWords(script);
-  const variables = all.splice(
-    0,
-    all.findIndex((word) => !/^\w+=/.test(word)),
-  );
-  const ofManager = defined({
+  const scriptWords = splitWords(script);
+  const commandAt = scriptWords.findIndex((word) => !/^\w+=/.test(word));
+  const variables = scriptWords.splice(0, commandAt);
+  const managerVariables = defined({
     INIT_CWD: place.cwd,
     npm_lifecycle_event: name,
     npm_package_json: file,
     npm_package_name: manifest.name,
     npm_package_version: manifest.version,
   });
-  const env = { ...place.env, ...ofManager, ...parseEnv(variables.join('\n')) } as Place['env'];
-  return parseLocalCommand([...all, ...args], { env, cwd: dirname(file) });
+  const env = { ...place.env, ...managerVariables, ...parseEnv(variables.join('\n')) } as Place['env'];
+  return parseLocalCommand([...scriptWords, ...args], { env, cwd: dirname(file) });
 }
 
 /** Package managers look in node_modules first. */

@@ -79,7 +79,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   }
 
   async start(): Promise<void> {
-    this.#narrateIfFollowed();
+    this.#narrateIfObserved();
     if (tracesRun(this.#options.plan) || this.simulation.world.observer?.statements !== undefined)
       this.tracer = new SimulatedTracer(this.simulation);
     await this.#options.copy.load(this.simulation.harness);
@@ -99,7 +99,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     await settleAll([...this.members.keys()].map((id) => this.#site.launch(id, () => this.restart(id))));
   }
 
-  /** A real machine would have written the files of its installation long before the test. */
+  /** Syncs the files written during the start, as a real machine would have done long before the test. */
   async settle(): Promise<void> {
     for (const { program } of this.members.values()) if (program instanceof SimInstance) program.disk.flush();
     return Promise.resolve();
@@ -145,8 +145,8 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     const found = this.#proxies.has(node) ? [] : this.simulation.tcp.listeningPorts(node);
     const { port } = this.#addresses.findFirst(node) ?? {};
     if (found.length === 0 || port === undefined || found.includes(port)) return undefined;
-    const isOfApp = findRole(this.#options.copy.roles, node)?.spec.runs === 'instance';
-    const remedy = isOfApp ? 'pass it `port`' : 'pass it `listen`, or give the number in `ports`';
+    const isAppInstance = findRole(this.#options.copy.roles, node)?.spec.runs === 'instance';
+    const remedy = isAppInstance ? 'pass it `port`' : 'pass it `listen`, or give the number in `ports`';
     return Promise.resolve(`it listens on port ${found.join(', ')}, and not on ${port}: ${remedy}`);
   }
 
@@ -194,9 +194,10 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     if (error !== undefined) throw error;
   }
 
-  #narrateIfFollowed(): void {
+  #narrateIfObserved(): void {
     const { world, tcp } = this.simulation;
-    if ((world.observer ?? world.journal ?? world.future ?? supervisor) === undefined) return;
+    const isObserved = (world.observer ?? world.journal ?? world.future ?? supervisor) !== undefined;
+    if (!isObserved) return;
     const roles = this.#options.copy.roles.flatMap(({ nodes, spec }) =>
       nodes.map((id) => [id, spec] as const),
     );

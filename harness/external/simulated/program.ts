@@ -31,8 +31,8 @@ export function createInstanceProgram(
   const place = { env, cwd: findBase(target) };
   if (loadsTarget(role)) {
     const config = describeInstance(target, name, placement);
-    const main = withFiles(launch, (modules, own) =>
-      runInstance(config, own, (url) => modules.import(url), isSpared),
+    const main = withFiles(launch, (modules, instanceProcess) =>
+      runInstance(config, instanceProcess, (url) => modules.import(url), isSpared),
     );
     return { ...place, stopSignal, argv: [process.execPath, 'splitbrain'], execArgv: [], main };
   }

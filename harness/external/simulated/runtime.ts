@@ -64,23 +64,24 @@ export async function simulateSystem(system: Service | Roles, target: TargetSour
 function findServer({ name, spec }: PlacedRole<Role>, base: string): SimulatedRole['server'] {
   if (isBystander(spec) || loadsTarget(spec)) return undefined;
   if (spec.findServer === undefined && startsNode(spec.command ?? '', base)) return undefined;
-  const isUsed = spec.protocol !== undefined;
+  const isInUses = spec.protocol !== undefined;
   try {
     if (spec.findServer !== undefined) return { ...spec.findServer(), initialData: spec.initialData };
     const what =
       spec.command === undefined ? 'there is no `command`' : `${spec.command} is not a script for Node`;
     throw new UsageError(
-      isUsed
+      isInUses
         ? 'only postgres(), redis(), httpMock(…) and a service(…) that starts Node can be simulated'
         : `${what}, and only Node programs can be simulated`,
     );
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    const field = isUsed ? `uses.${name}` : name || 'system';
-    const others = [spec.image !== undefined && 'docker', spec.command !== undefined && 'process'].filter(
-      Boolean,
-    );
-    const remedy = isUsed ? `${USE_PROCESSES} or docker` : `use --runtime ${others.join(' or ')}`;
+    const field = isInUses ? `uses.${name}` : name || 'system';
+    const otherRuntimes = [
+      spec.image !== undefined && 'docker',
+      spec.command !== undefined && 'process',
+    ].filter(Boolean);
+    const remedy = isInUses ? `${USE_PROCESSES} or docker` : `use --runtime ${otherRuntimes.join(' or ')}`;
     throw new UsageError(`--runtime sim: ${field}: ${error.message}; ${remedy}`, { cause: error });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What follows for a run when its nodes open SQLite files. SQLite works on real copies (simulator/builtins/sqlite),
- * which no fault of the simulated disk reaches, and which no two nodes can share.
+ * Tracks the SQLite files that simulated nodes open. SQLite works on real copies (simulator/builtins/sqlite), so faults
+ * of the simulated disk do not reach them, and two nodes cannot share one.
  */
 import { basename } from 'node:path';
 import { getOrInsert } from '../../base/collections.ts';
@@ -14,22 +14,22 @@ import type { Host } from '../../simulator/guard/host.ts';
 import type { Placement } from '../system.ts';
 
 /** A crash point counts only if the node dies at it, and most of them are not at SQLite's files. */
-const OUT_OF_REACH = listAbilities('disk').filter((ability) => ability !== 'crash-point');
+const UNSUPPORTED_ABILITIES = listAbilities('disk').filter((ability) => ability !== 'crash-point');
 
 export class SqliteUse {
-  /** These are for all nodes, because a fault that begins at one node can go on to others. */
+  /** The disk faults that this run cannot inject. It applies to all nodes, because one fault can affect several. */
   lacks: Cluster['lacks'];
   /** By the paths that would be the same file for all real processes. */
   readonly #shared = new Map<string, { readonly nodes: Set<NodeId>; isWritten: boolean }>();
 
   /** Throws a refusal if real processes would share the file. */
-  add(host: Host, { path, isReadOnly }: DatabaseUse, own: Pick<Placement, 'data' | 'config'>): void {
-    const isInData = path.startsWith(`${own.data}/`);
+  add(host: Host, { path, isReadOnly }: DatabaseUse, directories: Pick<Placement, 'data' | 'config'>): void {
+    const isInData = path.startsWith(`${directories.data}/`);
     if (isInData || !isReadOnly) {
       const why = `simulated disk faults do not reach the SQLite database ${basename(path)}; use --runtime process`;
-      this.lacks ??= explainLack(OUT_OF_REACH, why);
+      this.lacks ??= explainLack(UNSUPPORTED_ABILITIES, why);
     }
-    if (isInData || path.startsWith(`${own.config}/`)) return;
+    if (isInData || path.startsWith(`${directories.config}/`)) return;
     const users = getOrInsert(this.#shared, path, () => ({ nodes: new Set<NodeId>(), isWritten: false }));
     users.nodes.add(host.id);
     users.isWritten ||= !isReadOnly;

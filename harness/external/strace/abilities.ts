@@ -8,7 +8,7 @@ import { hasCapability } from '../../platform/process-table.ts';
 
 const TRIAL_MS = 10_000;
 
-/** Points from the disk faults of node programs to those of strace, and removes them if there is an obstacle. */
+/** Makes the errors for unsupported disk faults suggest strace's faults. With an obstacle, removes those faults too. */
 export function withStrace(runtime: Runtime, obstacle?: string): Runtime {
   const pointTo = (fault: string): string =>
     obstacle === undefined ? `for an external system, use ${fault}` : `for ${fault}, ${obstacle}`;
@@ -18,7 +18,7 @@ export function withStrace(runtime: Runtime, obstacle?: string): Runtime {
     'disk-failing': pointTo('disk:sync-error'),
     'crash-point': pointTo('crash-point:at-sync'),
   };
-  // The refusal of a plain `disk` is that of its first kind.
+  // `--nemesis disk` shows the reason of its first kind, `disk-full`, so add strace's obstacle to that reason.
   if (obstacle !== undefined) lacks['disk-full'] &&= `${lacks['disk-full']}; ${lacks['disk-slow']}`;
   return withoutAbilities({ ...runtime, lacks }, listAbilities('strace'), obstacle);
 }

@@ -1,6 +1,5 @@
 /** The part `fileCalls` of a deployment: a tracer (tracer.ts) for each node, as processes or in containers. */
 import { realpathSync } from 'node:fs';
-import { getOrInsert } from '../../base/collections.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import type { CallRule, Interception } from '../../cluster/file-calls.ts';
 import { type Remote, invoke } from '../../platform/agents/agent.ts';
@@ -22,7 +21,7 @@ export class FileCalls {
   }
 
   async intercept(node: NodeId, rule: CallRule): Promise<Interception> {
-    const tracer = getOrInsert(this.#tracers, node, () => this.#createTracer(node));
+    const tracer = this.#tracers.getOrInsertComputed(node, () => this.#createTracer(node));
     const id = ++this.#rules;
     const end = (): Promise<void> => tracer('remove', id);
     try {
@@ -36,9 +35,9 @@ export class FileCalls {
 
   /** Starts the node's tracer now, which takes seconds on a busy Docker host. A fault reports any error later. */
   async prepare(node: NodeId): Promise<void> {
-    await getOrInsert(this.#tracers, node, () => this.#createTracer(node))('restarted').catch(() =>
-      this.#tracers.delete(node),
-    );
+    await this.#tracers
+      .getOrInsertComputed(node, () => this.#createTracer(node))('restarted')
+      .catch(() => this.#tracers.delete(node));
   }
 
   /** Call when the node has started again. */

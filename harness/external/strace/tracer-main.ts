@@ -4,6 +4,7 @@ import { serve } from '../../platform/agents/agent.ts';
 import { listProcesses } from '../../platform/process-table.ts';
 import { Tracer } from './tracer.ts';
 
+// The arguments are the node's name, its container and its data directory.
 const data = process.argv[4];
 let container = process.argv[3];
 
@@ -15,6 +16,7 @@ function listPids(): number[] {
   const pids = inside
     .map(({ pid }) => pid)
     .filter((pid) => /^NSpid:\t\d+\t1$/m.test(tryReadFile(`/proc/${pid}/status`)));
+  // The list grows during the loop, so the loop reaches all descendants.
   for (const known of pids) for (const { pid, parent } of inside) if (parent === known) pids.push(pid);
   return pids;
 }

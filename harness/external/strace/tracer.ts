@@ -1,10 +1,11 @@
 /**
  * Keeps the rules of one node in force (cluster/file-calls.ts). A traced program pays for every system call, so strace
  * is attached only while there is a rule. A thread can have only one tracer, so all rules share one strace, which is
- * replaced when their sum changes.
+ * replaced when their combined effect changes.
  *
  * A trap does not use strace's own `signal=KILL`. That counts calls by thread, kills only one process of a node, and
- * cannot tell files apart whose names are not known yet. Instead, each call is delayed for long enough to choose.
+ * cannot tell files apart whose names are not known yet. Instead, strace delays each call, and this class
+ * stops the node at the right one.
  *
  * This class runs where it sees the node's processes: in the harness, or in a helper container (tracer-main.ts).
  */
@@ -50,7 +51,7 @@ interface Attached {
   /** The rules that it enforces. They count the calls that it prints while it detaches, too. */
   entries: readonly Entry[];
   /** The trap that has stopped the node, or is about to. */
-  closed?: Entry | undefined;
+  sprungTrap?: Entry | undefined;
 }
 
 export class Tracer {
@@ -89,7 +90,7 @@ export class Tracer {
     return this.#update();
   }
 
-  /** Call when the node has started again. Traps end here: one that closed would block the fault that starts it. */
+  /** Call when the node has started again. This ends all traps, which would otherwise block the restart. */
   restarted(): Promise<void> {
     for (const entry of this.#entries.values()) entry.isActive = entry.rule.effect !== 'trap';
     return this.#update();
@@ -105,7 +106,7 @@ export class Tracer {
   #update(): Promise<void> {
     return this.#serially(async () => {
       const entries = this.#inForce;
-      const injections = sumUp(entries.map(({ rule }) => rule));
+      const injections = combineRules(entries.map(({ rule }) => rule));
       const old = this.#attached;
       if (old !== undefined && isUpToDate(old, injections)) {
         old.entries = entries;
@@ -122,12 +123,12 @@ export class Tracer {
     for (let attempt = 1; ; attempt++) {
       const pids = listPids();
       if (pids.length === 0) return;
-      const strace = new Strace(pids, injections, (call) => this.#meet(call, attached));
+      const strace = new Strace(pids, injections, (call) => this.#onCall(call, attached));
       const attached: Attached = { strace, firstPid: pids[0], injections, entries };
       this.#attached = attached;
       if (strace.pid !== undefined) started?.(strace.pid);
       await strace.awaitAttached(pids);
-      if (strace.covers(listPids()) || attached.closed !== undefined) return;
+      if (strace.covers(listPids()) || attached.sprungTrap !== undefined) return;
       this.#attached = undefined;
       await strace.detach();
       if (attempt === ATTEMPTS)
@@ -137,7 +138,7 @@ export class Tracer {
     }
   }
 
-  #meet(traced: TracedCall, attached: Attached): void {
+  #onCall(traced: TracedCall, attached: Attached): void {
     const { data } = this.#site;
     const { call, path } = traced;
     const file = `${path}/`.startsWith(`${data}/`) ? path.slice(data.length + 1) || '.' : path;
@@ -145,8 +146,10 @@ export class Tracer {
       const { rule, isActive } = entry;
       if (call !== affectedCall(rule)) continue;
       if (rule.effect !== 'trap') entry.met = { count: entry.met.count + 1, file };
-      else if (isActive && attached === this.#attached && isTrapped(file, rule) && ++entry.passes >= rule.nth)
-        void closeTrap(entry, attached, traced, file);
+      else if (isActive && attached === this.#attached && isTrapped(file, rule)) {
+        entry.passes++;
+        if (entry.passes >= rule.nth) void springTrap(entry, attached, traced, file);
+      }
     }
   }
 }
@@ -155,31 +158,31 @@ function isTrapped(file: string, { only = '', except }: Trap): boolean {
   return file.includes(only) && !except.includes(filePattern(file));
 }
 
-/** If the call gets away, as it may on a busy machine, the trap takes the next one. */
-async function closeTrap(entry: Entry, attached: Attached, call: TracedCall, file: string): Promise<void> {
-  if (attached.closed !== undefined) return;
-  attached.closed = entry;
+/** If the call returns before the node is frozen, as it may on a busy machine, the trap waits for the next call. */
+async function springTrap(entry: Entry, attached: Attached, call: TracedCall, file: string): Promise<void> {
+  if (attached.sprungTrap !== undefined) return;
+  attached.sprungTrap = entry;
   if (await attached.strace.freezeIn(call)) entry.met = { count: 1, file };
-  else attached.closed = undefined;
+  else attached.sprungTrap = undefined;
 }
 
-function isUpToDate({ strace, firstPid, injections, closed }: Attached, wanted: Injections): boolean {
+function isUpToDate({ strace, firstPid, injections, sprungTrap }: Attached, wanted: Injections): boolean {
   if (strace.hasEnded || isExiting(firstPid)) return false;
   // A node stays in its trap, whatever other rules come and go.
-  return closed?.isActive ?? injections.join() === wanted.join();
+  return sprungTrap?.isActive ?? injections.join() === wanted.join();
 }
 
 function affectedCall(rule: CallRule): FileCall {
   return rule.effect === 'trap' ? rule.call : 'sync';
 }
 
-function sumUp(rules: readonly CallRule[]): Injections {
-  return [...Map.groupBy(rules, affectedCall)].map(([call, own]) => {
-    const delays = own.map((rule) =>
+function combineRules(rules: readonly CallRule[]): Injections {
+  return [...Map.groupBy(rules, affectedCall)].map(([call, callRules]) => {
+    const delays = callRules.map((rule) =>
       rule.effect === 'delay' ? rule.delayMs : { hold: HOLD_MS, trap: TRAP_DELAY_MS, fail: 0 }[rule.effect],
     );
     const delayUs = Math.ceil(1000 * Math.min(HOLD_MS, Math.max(...delays)));
-    const error = own.some(({ effect }) => effect === 'fail') ? ['error=EIO'] : [];
+    const error = callRules.some(({ effect }) => effect === 'fail') ? ['error=EIO'] : [];
     return [call, [...error, ...(delayUs > 0 ? [`delay_enter=${delayUs}`] : [])].join(':')];
   });
 }

@@ -1,7 +1,6 @@
 /** The nodes of a server in one guest, which keeps step with a simulation in which the clients and the nemesis run. */
 import assert from 'node:assert';
 import { join } from 'node:path';
-import { getOrInsert } from '../../base/collections.ts';
 import { MachineFailure } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise, settleAll } from '../../base/settle.ts';
@@ -43,7 +42,7 @@ interface GuestOptions extends SimulatedOptions {
   readonly machine: Machine;
 }
 
-interface Running {
+interface StartedGuest {
   readonly guest: Guest;
   readonly files: GuestFiles;
   readonly network: GuestNetwork;
@@ -80,7 +79,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   readonly #options: GuestOptions;
   readonly #site: Site;
   readonly #windows = new Map<number, string>();
-  #started: Running | undefined;
+  #started: StartedGuest | undefined;
   #isHandedOver = false;
   #hideProgress = (): void => undefined;
 
@@ -101,7 +100,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     this.entries = listClientNodes(copy.roles);
   }
 
-  get #running(): Running {
+  get #running(): StartedGuest {
     assert(this.#started !== undefined, 'the guest has started');
     return this.#started;
   }
@@ -227,7 +226,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     this.#hideProgress = () => runOnHost(undefined, () => clearInterval(timer));
   }
 
-  async #startGuest(): Promise<Running> {
+  async #startGuest(): Promise<StartedGuest> {
     const { simulation, machine, plan } = this.#options;
     const { world, harness } = simulation;
     const random = world.random('guest');
@@ -269,7 +268,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   }
 
   #mountWindow(window: number): string {
-    return getOrInsert(this.#windows, window, () => {
+    return this.#windows.getOrInsertComputed(window, () => {
       const path = `/run/images/${window}`;
       this.#running.files.makeDirectory(path);
       this.#running.guest.call('mount', `${WINDOWS}/${window}`, path, 'squashfs', READ_ONLY, 0);

@@ -47,7 +47,7 @@ export class GuestDisk {
     this.flush();
   }
 
-  /** Call at the end of a run. Returns whether that has come in the middle of a power loss. */
+  /** Call at the end of a run. Makes the disk usable again, and returns whether a power loss was in progress. */
   reconnect(): boolean {
     if (!this.#isPowered) this.#switchTo('linear', `${this.#disk.ram} 0`);
     return !this.#isPowered;
@@ -67,6 +67,7 @@ export class GuestDisk {
   holdWrites(): void {
     this.#hadFiles = this.hasFiles();
     this.#isPowered = false;
+    // This write is never synced. If `powerOn` finds the old content, the power loss has really lost data.
     this.#files.write(this.#canary, CANARY.synced.toUpperCase(), OPEN.write);
     this.#control(REQUEST.suspendOrResume, SUSPEND_AT_ONCE);
   }

@@ -106,11 +106,11 @@ export class GuestNetwork {
     if (name !== 'ping' && name !== 'heard') throw new Error(`a guest has no probe "${name}"`);
     const { to = node, nonce, times } = PING.parse(body);
     const nonces = numberNonces(nonce, times);
-    if (name === 'heard') return tallyProbes(nonces.map((one) => this.#heard.find(one)));
+    if (name === 'heard') return tallyProbes(nonces.map((numbered) => this.#heard.find(numbered)));
     const address = packAddress(requireNode(this.#interfaces, to).slot.address, PING_PORT);
     const { pings } = requireNode(this.#interfaces, node);
-    for (const one of nonces) {
-      const ping = Buffer.from(JSON.stringify([node, one]));
+    for (const numbered of nonces) {
+      const ping = Buffer.from(JSON.stringify([node, numbered]));
       this.#guest.call('sendto', pings, ping, ping.length, 0, address, address.length);
     }
     return { sent: true };

@@ -1,4 +1,4 @@
-/** A node in the guest. Its processes are those of its cgroup, so a fault meets all of them, as in a container. */
+/** A node in the guest. Its processes are those of its cgroup, so a fault affects all of them, as in a container. */
 import { posix } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
@@ -15,7 +15,7 @@ import type { NodePlace } from './inspect/scripts.ts';
 import { NodeMoments } from './moments/moments.ts';
 import type { HeldSync } from './guest/syncs.ts';
 import { ProgramOutput, SDK_FILE } from './output.ts';
-import { type Command, type Surroundings, startProcess } from './process.ts';
+import { type Command, type NodeContext, startProcess } from './process.ts';
 import { NodeRoot, type RootPlan } from './root.ts';
 
 const POLL_MS = 1;
@@ -32,18 +32,18 @@ export interface Installation extends Pick<RootPlan, 'image' | 'data'> {
   readonly stopSignal: NodeJS.Signals;
 }
 
-export interface NodePlan extends Surroundings, Pick<RootPlan, 'mountWindow' | 'hosts'> {
+export interface NodePlan extends NodeContext, Pick<RootPlan, 'mountWindow' | 'hosts'> {
   readonly log: OutputLog;
   readonly simulation: Simulation;
 }
 
 /** One start of the program. */
-interface Life {
+interface Incarnation {
   readonly pid: number;
   /** Rings when all processes are gone. */
   readonly ended: Bell;
   /** Whether the harness has asked for the end. */
-  isDoomed: boolean;
+  isExitExpected: boolean;
   /** Whether it has met its crash point. It then counts as down, so that no other fault begins to act on it. */
   hasCrashed?: boolean;
 }
@@ -59,7 +59,7 @@ export class GuestNode implements GroupMember {
   #installation: Installation;
   #root: NodeRoot;
   #installs = 0;
-  #life: Life | undefined;
+  #incarnation: Incarnation | undefined;
   #isPaused = false;
 
   constructor(plan: NodePlan, installation: Installation) {
@@ -86,7 +86,7 @@ export class GuestNode implements GroupMember {
   }
 
   state(): NodeState {
-    if (this.#life === undefined || this.#life.hasCrashed === true) return 'down';
+    if (this.#incarnation === undefined || this.#incarnation.hasCrashed === true) return 'down';
     return this.#isPaused ? 'paused' : 'running';
   }
 
@@ -99,7 +99,7 @@ export class GuestNode implements GroupMember {
 
   start(): void {
     const { id, guest, files, log } = this.#plan;
-    if (this.#life !== undefined)
+    if (this.#incarnation !== undefined)
       throw new HarnessError(`cannot restart ${id}: the node is ${this.state()}, and must be down`);
     const { command } = this.#installation;
     const env = { ...this.place.env, [SDK_OUTPUT]: SDK_FILE };
@@ -108,37 +108,38 @@ export class GuestNode implements GroupMember {
     const output = new ProgramOutput(guest, files, this.#root, log);
     const started = startProcess(this.#plan, this.#root, { ...command, env });
     output.follow(started.output);
-    const life = { pid: started.pid, ended: new Bell(), isDoomed: false };
-    this.#life = life;
-    const exit = guest.watch(guest.call('pidfd_open', life.pid, 0), EPOLL.in, () => {
+    const incarnation = { pid: started.pid, ended: new Bell(), isExitExpected: false };
+    this.#incarnation = incarnation;
+    const exit = guest.watch(guest.call('pidfd_open', incarnation.pid, 0), EPOLL.in, () => {
       exit.close();
-      this.#bury(life, output).catch((error: unknown) => log.fail(error));
+      this.#cleanUpAfterExit(incarnation, output).catch((error: unknown) => log.fail(error));
     });
   }
 
   async kill(): Promise<void> {
-    const life = this.#life;
-    if (life === undefined) return;
-    life.isDoomed = true;
+    const incarnation = this.#incarnation;
+    if (incarnation === undefined) return;
+    incarnation.isExitExpected = true;
     this.moments.end();
     this.#writeControl('kill', 1);
-    await this.#plan.simulation.time.sleep(SETTLE_MS, life.ended);
-    if (!life.ended.aborted)
+    await this.#plan.simulation.time.sleep(SETTLE_MS, incarnation.ended);
+    if (!incarnation.ended.aborted)
       throw this.#plan.guest.failure ?? new HarnessError(`${this.#plan.id} does not die`);
   }
 
   async terminate(graceMs: number): Promise<void> {
-    const life = this.#life;
-    if (life === undefined) return;
-    life.isDoomed = true;
+    const incarnation = this.#incarnation;
+    if (incarnation === undefined) return;
+    incarnation.isExitExpected = true;
     this.resume();
-    this.#plan.guest.tryCall('kill', life.pid, SIGNALS[this.#installation.stopSignal]);
-    await this.#plan.simulation.time.sleep(graceMs, life.ended);
-    if (!life.ended.aborted) await this.kill();
+    this.#plan.guest.tryCall('kill', incarnation.pid, SIGNALS[this.#installation.stopSignal]);
+    await this.#plan.simulation.time.sleep(graceMs, incarnation.ended);
+    if (!incarnation.ended.aborted) await this.kill();
   }
 
   async pause(): Promise<void> {
-    if (this.#life === undefined) throw new HarnessError(`${this.#plan.id} is down: it cannot be paused`);
+    if (this.#incarnation === undefined)
+      throw new HarnessError(`${this.#plan.id} is down: it cannot be paused`);
     this.#isPaused = true;
     this.#writeControl('freeze', 1);
     await this.#awaitFrozen(() => !this.#isPaused);
@@ -153,9 +154,11 @@ export class GuestNode implements GroupMember {
   copyData(to: string): void {
     const { data, files } = this.#installation;
     // What the target has put there may have secrets.
-    const given = Object.keys(files).map((path) => posix.join(this.disk.data, posix.relative(data, path)));
+    const suppliedFiles = Object.keys(files).map((path) =>
+      posix.join(this.disk.data, posix.relative(data, path)),
+    );
     this.#writeControl('freeze', 1);
-    this.disk.copyOut(to, given);
+    this.disk.copyOut(to, suppliedFiles);
   }
 
   /** What a shell needs to enter the node (inspect/). */
@@ -187,9 +190,9 @@ export class GuestNode implements GroupMember {
 
   /** The program runs no further instruction, but the kernel finishes the call that it is in. */
   #dieNow(byPowerFailure: boolean): Promise<void> {
-    const life = this.#life;
-    if (life === undefined) return Promise.resolve();
-    life.hasCrashed = true;
+    const incarnation = this.#incarnation;
+    if (incarnation === undefined) return Promise.resolve();
+    incarnation.hasCrashed = true;
     if (!byPowerFailure) {
       const dying = this.kill();
       return this.inTurn(() => dying);
@@ -198,8 +201,8 @@ export class GuestNode implements GroupMember {
     return this.inTurn(async () => {
       // While another thread waits in a sync, nothing shows when the node's last call has ended.
       if (this.moments.rules.waitingSyncs > 0) await this.#plan.simulation.time.sleep(SYNC_MS);
-      await this.#awaitFrozen(() => this.#life !== life);
-      if (this.#life !== life) return;
+      await this.#awaitFrozen(() => this.#incarnation !== incarnation);
+      if (this.#incarnation !== incarnation) return;
       this.moments.end();
       this.disk.holdWrites();
       await this.#dropDisk(() => this.kill());
@@ -207,17 +210,17 @@ export class GuestNode implements GroupMember {
   }
 
   #freeze(): () => void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     this.#writeControl('freeze', 1);
     return () => {
-      if (this.#life === life && !this.#isPaused) this.#writeControl('freeze', 0);
+      if (this.#incarnation === incarnation && !this.#isPaused) this.#writeControl('freeze', 0);
     };
   }
 
   /** A thread that waits in a sync freezes only afterwards, but runs nothing until then. */
-  #awaitFrozen(isMoot: () => boolean): Promise<void> {
+  #awaitFrozen(isCancelled: () => boolean): Promise<void> {
     return this.#awaitCgroup(
-      () => isMoot() || this.moments.rules.waitingSyncs > 0 || this.#hasEvent('frozen'),
+      () => isCancelled() || this.moments.rules.waitingSyncs > 0 || this.#hasEvent('frozen'),
     );
   }
 
@@ -235,23 +238,23 @@ export class GuestNode implements GroupMember {
   }
 
   /** The first process has exited. As in a container, the others die with it. */
-  async #bury(life: Life, output: ProgramOutput): Promise<void> {
+  async #cleanUpAfterExit(incarnation: Incarnation, output: ProgramOutput): Promise<void> {
     const { guest, log } = this.#plan;
-    const { isDoomed } = life;
+    const { isExitExpected } = incarnation;
     const status = packInts(0);
-    guest.call('wait4', life.pid, status, NO_HANG);
+    guest.call('wait4', incarnation.pid, status, NO_HANG);
     this.#writeControl('kill', 1);
     await this.#awaitCgroup(() => !this.#hasEvent('populated'));
     // The agent is the first process of the guest, and so inherits the orphans.
-    while (guest.tryCall('wait4', -life.pid, 0, NO_HANG) > 0);
+    while (guest.tryCall('wait4', -incarnation.pid, 0, NO_HANG) > 0);
     this.#isPaused = false;
     this.#writeControl('freeze', 0);
     this.moments.end();
     output.close();
     this.ending = describeStatus(status.readInt32LE());
-    if (!isDoomed) log.ended('error', this.ending);
-    this.#life = undefined;
-    life.ended.ring();
+    if (!isExitExpected) log.ended('error', this.ending);
+    this.#incarnation = undefined;
+    incarnation.ended.ring();
   }
 
   #writeControl(name: 'kill' | 'freeze', value: number): void {

@@ -29,7 +29,7 @@ export interface Command {
   readonly workingDirectory: string;
 }
 
-export interface Surroundings {
+export interface NodeContext {
   readonly id: NodeId;
   readonly guest: Guest;
   readonly files: GuestFiles;
@@ -44,21 +44,24 @@ export interface Started {
 }
 
 /** Throws a UsageError if the image cannot run the command. */
-export function startProcess(place: Surroundings, root: NodeRoot, command: Command): Started {
+export function startProcess(place: NodeContext, root: NodeRoot, command: Command): Started {
   const { id, guest, files, network, slot } = place;
   const { uid, gid } = root.account;
   const ends = Buffer.alloc(2 * Int32Array.BYTES_PER_ELEMENT);
   guest.call('pipe', ends, OPEN.cloexec);
-  const [output, input] = [ends.readInt32LE(0), ends.readInt32LE(Int32Array.BYTES_PER_ELEMENT)];
+  const output = ends.readInt32LE(0);
+  const writeEnd = ends.readInt32LE(Int32Array.BYTES_PER_ELEMENT);
   guest.call('fcntl', output, SET_FILE_FLAGS, OPEN.nonblock);
   // A program may open /dev/stdout.
-  guest.call('fchown', input, uid, gid);
+  guest.call('fchown', writeEnd, uid, gid);
   guest.call('unshare', NEW_UTS_NAMESPACE);
   guest.call('sethostname', id, id.length);
-  const nothing = files.open('/dev/null');
+  const devNull = files.open('/dev/null');
+  // Sets the agent's standard input, output and error, which the program inherits.
   const redirect = (to: number): void =>
-    [nothing, to, to].forEach((file, at) => guest.tryCall('dup2', file, at));
-  redirect(input);
+    [devNull, to, to].forEach((file, at) => guest.tryCall('dup2', file, at));
+  redirect(writeEnd);
+  // The id 0 moves the writing process, which is the agent.
   files.write(`${slot.cgroup}/cgroup.procs`, '0');
   try {
     const pid = network.enter(id, () => root.enter(() => spawn(guest, root, command)));
@@ -66,8 +69,8 @@ export function startProcess(place: Surroundings, root: NodeRoot, command: Comma
     return { pid, output };
   } finally {
     files.write(`${posix.dirname(slot.cgroup)}/cgroup.procs`, '0');
-    redirect(nothing);
-    for (const file of [input, nothing]) guest.tryCall('close', file);
+    redirect(devNull);
+    for (const file of [writeEnd, devNull]) guest.tryCall('close', file);
   }
 }
 

@@ -142,6 +142,7 @@ export class NodeRoot {
       rows.find(([name, , number]) => name === key || number === key);
     const [user, group = ''] = given.split(':');
     const groupRows = readRows('/etc/group');
+    // The columns of /etc/passwd are name, password, uid, gid, comment and home.
     const [name = '', , uid = user, ownGid = '0', , home = '/'] = find(readRows('/etc/passwd'), user) ?? [];
     const gid = group === '' ? ownGid : (find(groupRows, group)?.[2] ?? group);
     if (!/^\d+:\d+$/.test(`${uid}:${gid}`))

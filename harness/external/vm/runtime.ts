@@ -49,14 +49,14 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
   };
   const prepare = (watch?: Preparation): Promise<Machine> => (providing ??= provide(watch));
   let targetHash: string | undefined;
-  const ofOthers = (['externalDocker', 'externalSim'] as const).flatMap((other) => [
+  const otherAbilities = (['externalDocker', 'externalSim'] as const).flatMap((other) => [
     ...getAbilities(other).keys(),
   ]);
   const runtime: Runtime = {
     name: VM,
     summary: 'all nodes in one guest of QEMU, in virtual time; runs repeat exactly, and need no root',
     abilities: getAbilities('vm'),
-    lacks: explainLack(ofOthers, `a guest does not have it; ${OTHER_RUNTIMES}`),
+    lacks: explainLack(otherAbilities, `a guest does not have it; ${OTHER_RUNTIMES}`),
     simulates: true,
     isOpaque: true,
     probe: probeMachine,
@@ -87,14 +87,14 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
 }
 
 /**
- * Covers the clients, which are the target's own modules and its project's packages, and what the target gives the
- * nodes, which it may have read from other files. That may have a password, so the hash is slow to guess.
+ * Hashes what a run depends on besides the machine: the target's modules, its project's lock files, and the nodes'
+ * arguments, variables and files. Those may contain a password, so the hash is scrypt, which resists guessing.
  */
 function hashTarget({ targetModule }: TargetSource, roles: readonly PlacedRole<Role>[]): string {
   const manifest = findPackageJSON(targetModule);
   const locks =
     manifest === undefined ? [] : LOCK_FILES.map((name) => tryReadFile(join(dirname(manifest), name)));
   const launches = roles.map((role) => listLaunches(roles, role, FIRST_STAGE));
-  const all = JSON.stringify([readModules([pathOf(targetModule)]), locks, launches]);
-  return scryptSync(all, VM, HASH_BYTES).toString('hex');
+  const inputs = JSON.stringify([readModules([pathOf(targetModule)]), locks, launches]);
+  return scryptSync(inputs, VM, HASH_BYTES).toString('hex');
 }

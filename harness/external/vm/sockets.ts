@@ -144,7 +144,9 @@ export class GuestSocket implements SocketEnd {
   #updateWatch(): void {
     const reads = this.#isReading && !this.#hasEnded;
     const wanted = (reads ? EPOLL.in : 0) | (this.#unsent.length > 0 ? EPOLL.out : 0);
-    if (this.#state === 'open' && wanted !== this.#watched) this.#watch.change((this.#watched = wanted));
+    if (this.#state !== 'open' || wanted === this.#watched) return;
+    this.#watched = wanted;
+    this.#watch.change(wanted);
   }
 
   /** The owner expects each segment in an event of its own. */

@@ -10,84 +10,95 @@ import type { TurnCause } from '../../../simulator/guard/supervisor.ts';
 import type { Segment } from '../../../simulator/builtins/network/stream-end.ts';
 import type { LossReason } from '../../../simulator/observer.ts';
 import type { World } from '../../../simulator/world.ts';
-import { type Said, readOutcome } from './words.ts';
+import { type Message, readOutcome } from './words.ts';
 
 const SIGNALS = { open: 'connect', refused: 'refusal', end: 'close', reset: 'reset' };
 
 export interface Flow {
-  /** Returns the type of what was sent, unless that is nothing to tell. */
+  /** Returns the type of the message that was sent, or undefined if the segment is not reported. */
   sent(segment: Segment): string | undefined;
   arrived?(segment: Segment): TurnCause | undefined;
-  /** A proxy keeps back the message that ends with this byte of the stream. */
-  struck?(position: number): void;
+  /** A proxy has dropped the message that ends at this position of the stream. */
+  dropped?(position: number): void;
   /** The receiver is gone. */
   closed?(why?: LossReason): void;
 }
 
-export interface Stage {
+export interface FlowContext {
   readonly world: World;
   /** A number for this thing, which is unique in the run. */
-  idOf(thing: object): number;
+  getId(thing: object): number;
 }
 
 /** From an instance to a database or another instance, or back. */
 export class MessageFlow implements Flow {
-  readonly #stage: Stage;
+  readonly #context: FlowContext;
   readonly #link: Link;
-  readonly #read: (bytes: Buffer) => Said[];
-  /** The messages on their way, each with its end in the stream, or with the segment that it is. */
-  readonly #pending = new Map<Said, number | string>();
+  readonly #decode: (bytes: Buffer) => Message[];
+  /** The messages in transit. Data has its end position in the stream, and a signal such as `open` has its name. */
+  readonly #pending = new Map<Message, number | string>();
   #sentBytes = 0;
   #arrivedBytes = 0;
   #isClosed = false;
 
-  constructor(stage: Stage, link: Link, read: (bytes: Buffer) => Said[]) {
-    this.#stage = stage;
+  constructor(context: FlowContext, link: Link, read: (bytes: Buffer) => Message[]) {
+    this.#context = context;
     this.#link = link;
-    this.#read = read;
+    this.#decode = read;
   }
 
   sent(segment: Segment): string | undefined {
-    const { world } = this.#stage;
+    const { world } = this.#context;
     const isSignal = typeof segment === 'string';
     if (isSignal && this.#isClosed) return undefined;
-    const all: Said[] = isSignal ? [{ message: { type: SIGNALS[segment] } }] : this.#read(segment);
-    const end = isSignal ? segment : (this.#sentBytes += segment.length);
-    for (const said of all) {
-      const replyTo = said.replyTo && this.#stage.idOf(said.replyTo);
-      this.#pending.set(said, end);
-      world.note({ what: 'send', ...this.#about(said), message: said.message, ...defined({ replyTo }) });
+    const messages: Message[] = isSignal ? [{ message: { type: SIGNALS[segment] } }] : this.#decode(segment);
+    if (!isSignal) this.#sentBytes += segment.length;
+    const end = isSignal ? segment : this.#sentBytes;
+    for (const decoded of messages) {
+      const replyTo = decoded.replyTo && this.#context.getId(decoded.replyTo);
+      this.#pending.set(decoded, end);
+      world.note({
+        what: 'send',
+        ...this.#createEventFields(decoded),
+        message: decoded.message,
+        ...defined({ replyTo }),
+      });
     }
     if (this.#isClosed) this.closed();
-    return all[0].message.type;
+    return messages[0].message.type;
   }
 
   arrived(segment: Segment): TurnCause | undefined {
     if (typeof segment !== 'string') this.#arrivedBytes += segment.length;
-    const all = this.#take((end) => (typeof end === 'number' ? end <= this.#arrivedBytes : end === segment));
-    for (const said of all) this.#stage.world.note({ what: 'deliver', ...this.#about(said) });
-    return all.length === 0 ? undefined : { what: 'message', from: this.#link.from, message: all[0].message };
+    const messages = this.#take((end) =>
+      typeof end === 'number' ? end <= this.#arrivedBytes : end === segment,
+    );
+    for (const decoded of messages)
+      this.#context.world.note({ what: 'deliver', ...this.#createEventFields(decoded) });
+    return messages.length === 0
+      ? undefined
+      : { what: 'message', from: this.#link.from, message: messages[0].message };
   }
 
-  struck(position: number): void {
-    for (const said of this.#take((end) => end === position))
-      this.#stage.world.note({ what: 'drop', ...this.#about(said), why: 'lost' });
+  dropped(position: number): void {
+    for (const decoded of this.#take((end) => end === position))
+      this.#context.world.note({ what: 'drop', ...this.#createEventFields(decoded), why: 'lost' });
   }
 
   closed(why: LossReason = 'reset'): void {
     this.#isClosed = true;
-    for (const said of this.#take(() => true))
-      this.#stage.world.note({ what: 'drop', ...this.#about(said), why });
+    for (const decoded of this.#take(() => true))
+      this.#context.world.note({ what: 'drop', ...this.#createEventFields(decoded), why });
   }
 
-  #take(matches: (end: number | string) => boolean): Said[] {
-    const taken = [...this.#pending].filter(([, end]) => matches(end)).map(([said]) => said);
-    for (const said of taken) this.#pending.delete(said);
+  #take(matches: (end: number | string) => boolean): Message[] {
+    const taken = [...this.#pending].filter(([, end]) => matches(end)).map(([decoded]) => decoded);
+    for (const decoded of taken) this.#pending.delete(decoded);
     return taken;
   }
 
-  #about(said: Said): Link & { time: number; id: number } {
-    return { time: this.#stage.world.now, id: this.#stage.idOf(said), ...this.#link };
+  #createEventFields(decoded: Message): Link & { time: number; id: number } {
+    return { time: this.#context.world.now, id: this.#context.getId(decoded), ...this.#link };
   }
 }
 
@@ -105,15 +116,15 @@ export class RequestFlow implements Flow {
   instance = { node: '', hasStart: false };
   /** The operation that has written last. */
   operation: ClientOperation | undefined;
-  readonly #stage: Stage;
+  readonly #context: FlowContext;
   readonly #findOperation: () => ClientOperation | undefined;
   readonly #pending: Request[] = [];
   #unanswered: Request | undefined;
   #sentBytes = 0;
   #arrivedBytes = 0;
 
-  constructor(stage: Stage, findOperation: () => ClientOperation | undefined) {
-    this.#stage = stage;
+  constructor(context: FlowContext, findOperation: () => ClientOperation | undefined) {
+    this.#context = context;
     this.#findOperation = findOperation;
   }
 
@@ -122,7 +133,8 @@ export class RequestFlow implements Flow {
     const operation = this.#findOperation();
     const http = readRequestLine(segment);
     const last = this.#pending.at(-1) ?? this.#unanswered;
-    const end = (this.#sentBytes += segment.length);
+    this.#sentBytes += segment.length;
+    const end = this.#sentBytes;
     // The rest of a request, such as its body.
     if (http === undefined && last !== undefined && operation === this.operation) last.end = end;
     else if (operation !== undefined) this.#pending.push({ ...operation, http, end });
@@ -133,13 +145,13 @@ export class RequestFlow implements Flow {
   arrived(segment: Segment): TurnCause | undefined {
     if (typeof segment !== 'string') this.#arrivedBytes += segment.length;
     let cause: TurnCause | undefined;
-    while ((this.#pending.at(0)?.end ?? Infinity) <= this.#arrivedBytes) {
+    while (this.#pending.length > 0 && this.#pending[0].end <= this.#arrivedBytes) {
       const [request] = this.#pending.splice(0, 1);
       const { invocation, process, invokedNs } = request;
       const http = this.instance.hasStart ? undefined : request.http;
       const body = defined({ http, key: invocation.key, value: invocation.value });
       this.#unanswered = request;
-      this.#stage.world.note({ what: 'request', ...this.#about(request), body });
+      this.#context.world.note({ what: 'request', ...this.#createEventFields(request), body });
       cause ??= { what: 'request', path: invocation.f, body: { process, invokedNs } };
     }
     return cause;
@@ -150,21 +162,22 @@ export class RequestFlow implements Flow {
       const request = this.#unanswered;
       if (request === undefined) return undefined;
       this.#unanswered = undefined;
-      const { world } = this.#stage;
-      const about = { what: 'reply', ...this.#about(request) } as const;
-      if (typeof segment === 'string') world.note({ ...about, kind: 'lost', answer: 'the connection ended' });
+      const { world } = this.#context;
+      const fields = { what: 'reply', ...this.#createEventFields(request) } as const;
+      if (typeof segment === 'string')
+        world.note({ ...fields, kind: 'lost', answer: 'the connection ended' });
       else {
         const answer = this.instance.hasStart
           ? readOutcome(segment)
           : defined({ status: readStatus(segment), bytes: segment.length });
-        world.note({ ...about, kind: 'answer', answer });
+        world.note({ ...fields, kind: 'answer', answer });
       }
       return request.invocation.f;
     },
   };
 
-  #about(request: Request): { time: number; id: number; node: string; path: string } {
-    const time = this.#stage.world.now;
-    return { time, id: this.#stage.idOf(request), node: this.instance.node, path: request.invocation.f };
+  #createEventFields(request: Request): { time: number; id: number; node: string; path: string } {
+    const time = this.#context.world.now;
+    return { time, id: this.#context.getId(request), node: this.instance.node, path: request.invocation.f };
   }
 }

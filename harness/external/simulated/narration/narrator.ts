@@ -1,9 +1,9 @@
 /**
- * Tells observers and the debugger what a simulated application does, in the terms of node programs: requests, messages
- * and timers. It only listens, and exists only in runs that somebody follows.
+ * Reports what a simulated application does to observers and the debugger, as the events of node programs: requests,
+ * messages and timers. It changes nothing, and exists only in runs that are observed.
  *
- * The harness's proxies count as part of the network: a statement arrives when the server gets it. A proxy dials in
- * the event in which it accepts, and that tells which two connections belong together.
+ * The harness's proxies count as part of the network, so a statement arrives when the server gets it. A proxy dials in
+ * the same event in which it accepts, which shows that the two connections belong together.
  */
 import { callers } from '../../../client/caller.ts';
 import { type Link, linkName } from '../../../cluster/cluster.ts';
@@ -15,8 +15,8 @@ import type { Endpoint } from '../../../simulator/builtins/network/endpoint.ts';
 import type { Segment } from '../../../simulator/builtins/network/stream-end.ts';
 import type { World } from '../../../simulator/world.ts';
 import type { Role } from '../../system.ts';
-import { type Flow, MessageFlow, RequestFlow, type Stage } from './flows.ts';
-import { Dialogue } from './words.ts';
+import { type Flow, MessageFlow, RequestFlow, type FlowContext } from './flows.ts';
+import { ConnectionDecoder } from './words.ts';
 
 interface Connection {
   readonly name: string;
@@ -27,9 +27,11 @@ interface Connection {
 /** Who holds an end of TCP. A proxy accepts at its `entrance`, and dials from its `exit`. */
 type Holder = 'client' | 'instance' | 'entrance' | 'exit' | 'server';
 
-/** Bytes are told at the programs. Opening and closing are told as an instance sees them, and so end at its proxy. */
-function tells(holder: Holder, segment: Segment): boolean {
-  return holder !== 'exit' && holder !== (typeof segment === 'string' ? 'server' : 'entrance');
+/** Data is reported at the programs. Opening and closing are reported as an instance sees them, up to its proxy. */
+function isReportedAt(holder: Holder, segment: Segment): boolean {
+  if (holder === 'exit') return false;
+  const isSignal = typeof segment === 'string';
+  return isSignal ? holder !== 'server' : holder !== 'entrance';
 }
 
 function isProbing({ forth }: Connection): boolean {
@@ -45,17 +47,17 @@ interface Arrival {
   readonly position: number;
 }
 
-export class Narrator implements Tap, Stage {
+export class Narrator implements Tap, FlowContext {
   readonly world: World;
   readonly #roles: ReadonlyMap<NodeId, Role>;
   readonly #hasStart: boolean;
   readonly #ids = new WeakMap<object, number>();
   /** The last datagram from each port of the harness to each node. The next one back is its response. */
-  readonly #asked = new Map<string, Connection>();
+  readonly #lastDatagrams = new Map<string, Connection>();
   #lastId = 0;
   #connections = 0;
   #arrival: Arrival | undefined;
-  /** Most timers only look around, so a timer is told when its event sends something. */
+  /** Most timers only poll, so a timer is reported only if its callback sends something. */
   #timer: { readonly node: NodeId; readonly event: number } | undefined;
 
   /** @param hasStart whether requests go to the functions that `start` has returned, and not to a server */
@@ -65,7 +67,7 @@ export class Narrator implements Tap, Stage {
     this.#roles = roles;
   }
 
-  idOf(thing: object): number {
+  getId(thing: object): number {
     if (!this.#ids.has(thing)) this.#ids.set(thing, ++this.#lastId);
     return this.#ids.get(thing) as number;
   }
@@ -79,24 +81,26 @@ export class Narrator implements Tap, Stage {
     const connection = isRelayed ? arrival.connection : this.#open({ from, to });
     const { forth, back } = connection;
     if (forth instanceof RequestFlow && isToInstance) forth.instance = { node: to, hasStart: this.#hasStart };
-    const near = isRelayed ? 'exit' : from === HARNESS ? 'client' : 'instance';
-    const far = isToInstance ? 'instance' : isRelayed && forth instanceof MessageFlow ? 'server' : 'entrance';
+    const dialler = from === HARNESS ? 'client' : 'instance';
+    const near = isRelayed ? 'exit' : dialler;
+    const serviceEnd = isRelayed && forth instanceof MessageFlow ? 'server' : 'entrance';
+    const far = isToInstance ? 'instance' : serviceEnd;
     return [this.#tap(connection, back, near, far), this.#tap(connection, forth, far, near)];
   }
 
   posted(from: Endpoint, to: Endpoint): ReturnType<Tap['posted']> {
     if (from.node === to.node) return [];
     if (to.node === HARNESS) {
-      const asked = this.#asked.get(`${to.port} ${from.node}`);
+      const asked = this.#lastDatagrams.get(`${to.port} ${from.node}`);
       return asked === undefined ? [] : [this.#tap(asked, asked.forth, 'instance', 'client')];
     }
     const link = { from: from.node, to: to.node };
-    // A future stalls all datagrams of a link together, as it does the bytes of a connection.
+    // The datagrams of a link share one name, so that a rerun can delay them together, like the bytes of a connection.
     const connection = this.#open(link, `datagrams ${linkName(link)}`);
     const { forth, back } = connection;
     if (forth instanceof RequestFlow) {
       forth.instance = { node: to.node, hasStart: false };
-      this.#asked.set(`${from.port} ${to.node}`, connection);
+      this.#lastDatagrams.set(`${from.port} ${to.node}`, connection);
     }
     const near = from.node === HARNESS ? 'client' : 'instance';
     return [this.#tap(connection, back, near, 'instance'), this.#tap(connection, forth, 'instance', near)];
@@ -115,10 +119,10 @@ export class Narrator implements Tap, Stage {
     };
   }
 
-  /** Call when a statement proxy is about to break a connection. Another future may do without that. */
+  /** Call before a statement proxy breaks a connection. Returns false in a rerun that leaves out this fault. */
   readonly mayBreak = (): boolean => {
     if (this.world.isSparing) return false;
-    this.#arrival?.flow.struck?.(this.#arrival.position);
+    this.#arrival?.flow.dropped?.(this.#arrival.position);
     return true;
   };
 
@@ -129,22 +133,23 @@ export class Narrator implements Tap, Stage {
       const forth = new RequestFlow(this, () => original ?? callers.getStore()?.thread.operation);
       return { name, forth, back: forth.responses };
     }
-    const dialogue = new Dialogue(this.#roles.get(to)?.protocol);
+    const decoder = new ConnectionDecoder(this.#roles.get(to)?.protocol);
     return {
       name,
-      forth: new MessageFlow(this, { from, to }, (bytes) => dialogue.ask(bytes)),
-      back: new MessageFlow(this, { from: to, to: from }, (bytes) => dialogue.answer(bytes)),
+      forth: new MessageFlow(this, { from, to }, (bytes) => decoder.decodeRequests(bytes)),
+      back: new MessageFlow(this, { from: to, to: from }, (bytes) => decoder.decodeResponses(bytes)),
     };
   }
 
   /** @param flow the direction that this end receives */
   #tap(connection: Connection, flow: Flow, holder: Holder, peer: Holder): EndTap {
     const { forth, back, name } = connection;
+    const outgoing = flow === forth ? back : forth;
     let position = 0;
     return {
       sent: (segment) => {
-        if (holder === 'instance' && !isProbing(connection)) this.#tellTimer();
-        const kind = tells(holder, segment) ? (flow === forth ? back : forth).sent(segment) : undefined;
+        if (holder === 'instance' && !isProbing(connection)) this.#reportTimer();
+        const kind = isReportedAt(holder, segment) ? outgoing.sent(segment) : undefined;
         const isInput = (peer === 'instance' || peer === 'server') && !isProbing(connection);
         return { kind, connection: isInput && typeof segment !== 'string' ? name : undefined };
       },
@@ -152,7 +157,7 @@ export class Narrator implements Tap, Stage {
         if (typeof segment !== 'string') position += segment.length;
         // The kernel accepts or refuses a connection without the program.
         const awaitsTurn = holder === 'instance' && !(segment === 'open' && flow === forth);
-        if (!awaitsTurn && tells(holder, segment)) flow.arrived?.(segment);
+        if (!awaitsTurn && isReportedAt(holder, segment)) flow.arrived?.(segment);
         this.#arrival = { holder, connection, flow, segment, position };
         deliver();
         this.#arrival = undefined;
@@ -163,7 +168,7 @@ export class Narrator implements Tap, Stage {
     };
   }
 
-  #tellTimer(): void {
+  #reportTimer(): void {
     const timer = this.#timer;
     this.#timer = undefined;
     if (timer?.event === this.world.events)

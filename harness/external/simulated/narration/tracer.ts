@@ -26,7 +26,7 @@ export class SimulatedTracer implements Tracer {
     this.#recorder = outside(
       () => new Recorder({ stacks: STACKS, isInside, outside, noted: () => undefined }),
     );
-    // What a host subscribes to hears only that host.
+    // A subscription on a simulated host gets only that host's events, and the clients run on the harness's host.
     this.#stopFollowing = runOnHost(harness, () => this.#origins.followClients());
   }
 

@@ -1,7 +1,7 @@
 /**
- * Puts the bytes of a connection into words. Traces get published, so no byte is shown as it is: statements pass the
- * framings that hide passwords, of HTTP only the method, the path and the status are read, and of other messages
- * only the type.
+ * Decodes the bytes of a connection into messages for a trace. Traces get published, so they never show raw bytes.
+ * Statements pass the framings that hide passwords. Only the method, path and status of HTTP are read, and only the
+ * type of any other message.
  */
 import { attempt, tryParseJson } from '../../../base/attempt.ts';
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
@@ -9,10 +9,10 @@ import { nameMessage, readRequestLine, readStatus } from '../../../simulator/app
 import { type Framing, OK, UNKNOWN } from '../../../databases/framing.ts';
 import { PROTOCOLS, type Wire } from '../../../databases/wire.ts';
 
-export interface Said {
-  /** Types are counted and filtered by, so they have no values in them. */
+export interface Message {
+  /** Reports count and filter messages by `type`, so a type must not contain values. */
   readonly message: JsonObject & { readonly type: string };
-  readonly replyTo?: Said;
+  readonly replyTo?: Message;
 }
 
 /** The response of an instance with `start`. Its status is always 200, and its body goes into the history anyway. */
@@ -29,10 +29,10 @@ const HTTP: Framing = {
     [readStatus(bytes) ?? []].flat().map((outcome) => ({ outcome, reply: OK, isCommit: false })),
 };
 
-/** The two directions of a connection between nodes. Each write says at least one thing. */
-export class Dialogue {
+/** Decodes both directions of a connection between nodes. Each write yields at least one message. */
+export class ConnectionDecoder {
   #framing: Framing | undefined;
-  readonly #unanswered: Said[] = [];
+  readonly #unanswered: Message[] = [];
   readonly #wire: Wire | undefined;
   #isLogin: boolean;
 
@@ -43,19 +43,19 @@ export class Dialogue {
     this.#isLogin = wire !== undefined && PROTOCOLS[wire].showsLogin === true;
   }
 
-  ask(bytes: Buffer): Said[] {
+  decodeRequests(bytes: Buffer): Message[] {
     return this.#read(bytes, (framing) =>
       framing.sent(bytes).map(({ text }) => {
         const verb = /^(?:\/\*.*?\*\/|[ (])*([a-z]+)/i.exec(text)?.[1].toUpperCase();
-        const said = { message: { type: verb ?? 'statement', text } };
+        const request = { message: { type: verb ?? 'statement', text } };
         this.#isLogin = false;
-        this.#unanswered.push(said);
-        return said;
+        this.#unanswered.push(request);
+        return request;
       }),
     );
   }
 
-  answer(bytes: Buffer): Said[] {
+  decodeResponses(bytes: Buffer): Message[] {
     return this.#read(bytes, (framing) =>
       framing.received(bytes).flatMap(({ outcome: text }) => {
         const replyTo = this.#unanswered.shift();
@@ -65,11 +65,11 @@ export class Dialogue {
     );
   }
 
-  #read(bytes: Buffer, parse: (framing: Framing) => Said[]): Said[] {
-    const said = attempt(() => this.#framing && parse(this.#framing));
-    if (said === undefined) this.#framing = undefined;
-    else if (said.length > 0) return said;
-    // What a database is sent has the user's data where other messages have their type.
+  #read(bytes: Buffer, parse: (framing: Framing) => Message[]): Message[] {
+    const messages = attempt(() => this.#framing && parse(this.#framing));
+    if (messages === undefined) this.#framing = undefined;
+    else if (messages.length > 0) return messages;
+    // `nameMessage` takes the type from the first bytes, which in a database's protocol may be the user's data.
     const type = this.#wire === undefined ? nameMessage(bytes) : 'data';
     return [{ message: { type: this.#isLogin ? 'login' : type, bytes: bytes.length } }];
   }

@@ -1,9 +1,9 @@
 /**
- * The real side of a simulated server: its directory, its keeper process (turns/keeper.c), and the messages of
- * turns/turns.h. A turn is one write, one signal and one blocking read, so it fits into an ordinary event.
+ * The real resources of a simulated server: its directory, its keeper process (turns/keeper.c), and the messages of
+ * turns/turns.h. A turn is one write, one signal and one blocking read, so it fits into one simulated event.
  *
- * Setting all this up costs more than a small run, so a keeper serves one run after another. It ends when no run has
- * wanted it for a while, or just after the harness, which therefore does not wait for the removal of the files.
+ * The setup costs more than a small run, so later runs reuse a keeper. It exits after some idle time, or just after the
+ * harness, and removes its own files.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -17,6 +17,7 @@ import type { ServerProgram } from '../../system.ts';
 import { ENVIRONMENT, assertPreloadable, writeLibrary } from './library.ts';
 import { install } from './program.ts';
 
+// These lists and numbers must match turns/turns.h.
 const INPUTS = ['nothing', 'dial', 'bytes', 'end', 'reset', 'reap'] as const;
 const NOTES = [
   ...(['parked', 'left', 'forked', 'woke', 'logged', 'listens', 'accepted', 'watches', 'sent'] as const),
@@ -71,21 +72,21 @@ export class Keeper {
   static acquire(program: ServerProgram, turnLimitMs: number): Keeper {
     const key = JSON.stringify([program, turnLimitMs]);
     const keeper =
-      [...idle.keys()].find((one) => one.#key === key && !one.#isLost) ??
+      [...idle.keys()].find((candidate) => candidate.#key === key && !candidate.#isLost) ??
       new Keeper(key, program, turnLimitMs);
     clearTimeout(idle.get(keeper));
     idle.delete(keeper);
     try {
       keeper.#installation.data.restore(keeper.#installation.template);
     } catch (error) {
-      keeper.#dismiss();
+      keeper.#dispose();
       throw error;
     }
     return keeper;
   }
 
   static dismissIdle(): void {
-    for (const keeper of idle.keys()) keeper.#dismiss();
+    for (const keeper of idle.keys()) keeper.#dispose();
   }
 
   private constructor(key: string, program: ServerProgram, turnLimitMs: number) {
@@ -104,7 +105,7 @@ export class Keeper {
       this.#turn = this.#open(join(home, 'turn'), 'w+');
       this.#log = this.#open(join(home, 'log'), 'a+');
       const directory = this.#open(data.path, 'r');
-      const lose = (): boolean => (this.#isLost = true);
+      const markLost = (): boolean => (this.#isLost = true);
       const child = spawn(program.executable, args, {
         cwd: '/',
         detached: true,
@@ -118,10 +119,10 @@ export class Keeper {
           TURNS_RECORD: this.#marks.file,
         },
       });
-      child.on('error', lose).on('exit', lose).unref();
+      child.on('error', markLost).on('exit', markLost).unref();
       this.#close(commands.reader, notes.writer, library, directory);
     } catch (error) {
-      this.#dismiss();
+      this.#dispose();
       throw error;
     }
   }
@@ -145,7 +146,7 @@ export class Keeper {
     if (!this.#isLost) attempt(() => process.kill(pid, signal));
   }
 
-  /** Blocks until there is one. */
+  /** Blocks until the server or the keeper has written a note. */
   readNote(): Note {
     if (this.#unreadAt === this.#unread.length) {
       this.#unread = Buffer.from(scratch.subarray(0, readBlocking(this.#notes)));
@@ -177,8 +178,8 @@ export class Keeper {
   }
 
   release(): void {
-    if (this.#isLost) this.#dismiss();
-    else idle.set(this, setTimeout(() => this.#dismiss(), IDLE_MS).unref());
+    if (this.#isLost) this.#dispose();
+    else idle.set(this, setTimeout(() => this.#dispose(), IDLE_MS).unref());
   }
 
   #writeTurn({ nowUs, wallOffsetUs, seed }: Moment, { kind, subject = 0, bytes }: Input): void {
@@ -187,8 +188,8 @@ export class Keeper {
     writeSync(this.#turn, scratch, 0, TURN_HEAD + length, 0);
   }
 
-  /** The process ends when its commands do. */
-  #dismiss(): void {
+  /** Closing the pipe of commands makes the keeper process exit. */
+  #dispose(): void {
     clearTimeout(idle.get(this));
     idle.delete(this);
     this.#marks.remove();

@@ -15,7 +15,11 @@ export function install(program: ServerProgram, home: string): Installation {
     dataPath: DATA_PATH,
     describe: describeLibrary,
     run(executable, args, data) {
-      if (library === undefined) writeLibrary((library = join(home, 'machine.so')), ['machine.c']);
+      // Tools such as initdb get only the fixed clock and randomness, and take no turns.
+      if (library === undefined) {
+        library = join(home, 'machine.so');
+        writeLibrary(library, ['machine.c']);
+      }
       const descriptors = [library, data.path].map((path) => openSync(path, 'r'));
       const { status, stderr, error } = spawnSync(executable, args, {
         ...data.owner,

@@ -94,24 +94,24 @@ export class SimulatedServer {
     this.#seed = this.#random.here().int(2 ** 32);
     this.#main = { pid: 0, inbox: [] };
     this.#connections = new Connections(
-      (pid, inputs) => this.#act(() => this.#wake(pid, inputs)),
+      (pid, inputs) => this.#changeAndRun(() => this.#wake(pid, inputs)),
       DATABASES[this.#options.program.kind].simulation.rewriteOutput,
     );
-    this.#act(() => {
+    this.#changeAndRun(() => {
       this.#keeper.start(this.#readMoment());
       this.#state = 'running';
-      this.#followTurn(this.#main);
+      this.#readTurnNotes(this.#main);
     });
   }
 
   kill(): void {
-    if (this.#state !== 'down') this.#act(() => this.#stop());
+    if (this.#state !== 'down') this.#changeAndRun(() => this.#stop());
   }
 
   /** Sends the stop signal. The shutdown takes simulated time. */
   terminate(): void {
     if (this.#state === 'down') return;
-    this.#act(() => {
+    this.#changeAndRun(() => {
       this.#keeper.signal(this.#main.pid, DATABASES[this.#options.program.kind].simulation.stopSignal);
       this.#ready.add(this.#main);
     });
@@ -122,14 +122,14 @@ export class SimulatedServer {
   }
 
   resume(): void {
-    if (this.#state === 'paused') this.#act(() => (this.#state = 'running'));
+    if (this.#state === 'paused') this.#changeAndRun(() => (this.#state = 'running'));
   }
 
   /** Takes a connection that the client already sees as open. */
   accept(end: StreamEnd): void {
     if (this.#isListening) {
       this.#connections.add(end);
-      this.#act(() => this.#wake(this.#main.pid, [{ kind: 'dial' }]));
+      this.#changeAndRun(() => this.#wake(this.#main.pid, [{ kind: 'dial' }]));
     } else {
       end.send('reset');
       end.close();
@@ -139,7 +139,7 @@ export class SimulatedServer {
   /** Asks the main process for its wall clock. If it cannot run, returns what it would be told. */
   readClock(): number {
     if (this.#state !== 'running') return this.#options.wall();
-    this.#act(() => this.#ready.add(this.#main));
+    this.#changeAndRun(() => this.#ready.add(this.#main));
     return this.#clockMs;
   }
 
@@ -151,7 +151,7 @@ export class SimulatedServer {
   }
 
   /** Makes a change, and gives turns until all processes wait. Callbacks come last, since they may call back. */
-  #act(change: () => void): void {
+  #changeAndRun(change: () => void): void {
     if (this.#isBusy) {
       change();
       return;
@@ -195,10 +195,12 @@ export class SimulatedServer {
     const ready = this.#ready;
     for (let turns = 0; ready.size > 0 && this.#state === 'running'; turns++) {
       if (turns === TURNS_AT_ONCE) {
-        this.#options.world.after(1, EVENT.wait, () => this.#act(() => undefined), this.#subject);
+        this.#options.world.after(1, EVENT.wait, () => this.#changeAndRun(() => undefined), this.#subject);
         return;
       }
-      const next = [...ready][ready.size === 1 ? 0 : this.#random.here().int(ready.size)];
+      const index = ready.size === 1 ? 0 : this.#random.here().int(ready.size);
+      const next = [...ready][index];
+      // A turn delivers one input, so a process with more of them stays ready.
       if (next.inbox.length <= 1) ready.delete(next);
       this.#giveTurn(next, next.inbox.shift() ?? NOTHING);
     }
@@ -206,7 +208,7 @@ export class SimulatedServer {
 
   #giveTurn(next: ServerProcess, input: Input): void {
     this.#keeper.wake(next.pid, this.#readMoment(), input);
-    this.#followTurn(next);
+    this.#readTurnNotes(next);
   }
 
   #readMoment(): Moment {
@@ -215,7 +217,7 @@ export class SimulatedServer {
     return { nowUs: Math.floor(world.now / 1000), wallOffsetUs, seed: this.#seed };
   }
 
-  #followTurn(running: ServerProcess): void {
+  #readTurnNotes(running: ServerProcess): void {
     const leaving: number[] = [];
     let note: Note;
     while ((note = this.#keeper.readNote()).kind !== 'parked') {
@@ -227,6 +229,7 @@ export class SimulatedServer {
       }
     }
     this.#connections.flush();
+    // The note `parked` has two doubles: the process's next deadline and its wall clock, in microseconds.
     this.#setTimer(running, note.bytes.readDoubleLE(0));
     this.#clockMs = note.bytes.readDoubleLE(8) / 1000;
     for (const pid of leaving) this.#reap(pid);
@@ -242,8 +245,10 @@ export class SimulatedServer {
     else if (kind === 'closed') connections.release(subject, running.pid);
     else if (kind === 'listens') this.#isListening = subject === 1;
     else if (kind === 'logged') this.#log += this.#keeper.readLog();
-    else if (kind === 'started') this.#processes.set((running.pid = subject), running);
-    else if (kind === 'forked') {
+    else if (kind === 'started') {
+      running.pid = subject;
+      this.#processes.set(subject, running);
+    } else if (kind === 'forked') {
       this.#processes.set(subject, { pid: subject, parent: running, inbox: [] });
       connections.inherit(running.pid, subject);
       this.#wake(subject);
@@ -259,7 +264,7 @@ export class SimulatedServer {
     if (deadlineUs === Infinity) return;
     const wake = (): void => {
       parked.timer = undefined;
-      this.#act(() => this.#ready.add(parked));
+      this.#changeAndRun(() => this.#ready.add(parked));
     };
     const ms = Math.max(0, deadlineUs * 1000 - world.now) / 1e6;
     parked.timer = { event: world.after(ms, EVENT.wait, wake, this.#subject), deadlineUs };
@@ -267,14 +272,14 @@ export class SimulatedServer {
 
   /** The parent goes next, because only it can wait until the process has really ended. */
   #reap(pid: number): void {
-    const left = this.#processes.get(pid);
-    if (left?.parent === undefined) return;
-    this.#forget(left);
+    const exited = this.#processes.get(pid);
+    if (exited?.parent === undefined) return;
+    this.#removeProcess(exited);
     this.#connections.releaseAll(pid);
-    this.#giveTurn(left.parent, { kind: 'reap', subject: pid });
+    this.#giveTurn(exited.parent, { kind: 'reap', subject: pid });
   }
 
-  #forget(ended: ServerProcess): void {
+  #removeProcess(ended: ServerProcess): void {
     this.#setTimer(ended, Infinity);
     this.#processes.delete(ended.pid);
     this.#ready.delete(ended);
@@ -287,7 +292,7 @@ export class SimulatedServer {
     this.#log += this.#keeper.readLog();
     if (this.#log !== '' && !this.#log.endsWith('\n')) this.#log += '\n';
     this.#connections.closeAll([...this.#ready].flatMap(({ inbox }) => inbox));
-    for (const ended of this.#processes.values()) this.#forget(ended);
+    for (const ended of this.#processes.values()) this.#removeProcess(ended);
   }
 }
 

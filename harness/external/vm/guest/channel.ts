@@ -71,7 +71,8 @@ export class Channel {
     this.#polled = Buffer.from(Int32Array.of(this.#ready[0], POLLIN).buffer);
     this.files = { mailbox, console, ready: this.#ready[1], gates: this.#gates.map(([, write]) => write) };
     writeSync(this.files.gates[0], FILLING);
-    // Each later filling finds the byte that the guest has written at its last passage.
+    // `openGate` fills a pipe to one byte below its size, and relies on the byte that the guest has written at its last
+    // passage. The second gate has had no passage yet, so write that byte here.
     writeSync(this.files.gates[1], FILLING, 0, 1);
   }
 

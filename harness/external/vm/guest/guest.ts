@@ -158,6 +158,7 @@ export class Guest implements SimPeer {
     const events = this.#events.readUInt32LE(at * EVENT_BYTES);
     const file = this.#events.readInt32LE(at * EVENT_BYTES + Int32Array.BYTES_PER_ELEMENT);
     const listener = this.#listeners.get(file);
+    // One nanosecond apart, and just before the guest's present time.
     const delayNs = this.nowNs - (count - at) - this.#world.now;
     this.#world.after(delayNs / NANOS_PER_MS, EVENT.wait, () => {
       // An earlier event may have closed the file.
@@ -196,7 +197,8 @@ export class Guest implements SimPeer {
       if (qemu.hasExited) return qemu.explainExit();
       const previousCpuMs = cpuMs;
       cpuMs = processorMsOf(qemu.pid);
-      spentMs += cpuMs - previousCpuMs || POLL_MS;
+      const isComputing = cpuMs !== previousCpuMs;
+      spentMs += isComputing ? cpuMs - previousCpuMs : POLL_MS;
     }
     return new MachineFailure(
       `the guest hangs: it has not responded for ${formatDuration(HANG_MS)}. A program with real-time priority ` +

@@ -20,7 +20,7 @@ const APP = '/app';
 const HEAD_BYTES = 256;
 /** The extensions of the files that a script can import. */
 const LANGUAGES = [['.py'], ['.js', '.mjs', '.cjs', '.ts', '.mts', '.cts'], ['.rb'], ['.pl', '.pm'], ['.sh']];
-const OF_THE_GUEST = /^\/(?:dev|proc|sys)\//;
+const KERNEL_PATH = /^\/(?:dev|proc|sys)\//;
 /** Where the dynamic linker looks by itself. */
 const USUAL_LIBRARIES = /^(?:\/usr)?\/lib/;
 const USER_ID = 1000;
@@ -71,11 +71,11 @@ class CommandFiles {
       LANG: 'C.UTF-8',
       ...(libraryPath !== '' && { LD_LIBRARY_PATH: libraryPath }),
     };
-    this.defaults = { ...NO_DEFAULTS, entrypoint: [this.#place(file)], env, workingDirectory: APP };
+    this.defaults = { ...NO_DEFAULTS, entrypoint: [this.#toImagePath(file)], env, workingDirectory: APP };
   }
 
   /** The path in the image of a path of this machine. */
-  #place(path: string): string {
+  #toImagePath(path: string): string {
     return this.#isInBase(path) ? join(APP, relative(this.#program.base, path)) : path;
   }
 
@@ -86,32 +86,33 @@ class CommandFiles {
   /** A link stays a link, because programs find their installation by the real path, and their role by their name. */
   #addProgram(file: string): void {
     const real = realpathSync(file);
-    addTree(this.members, real, this.#place(real));
-    if (real !== file) this.members.set(this.#place(file), { type: 'link', to: this.#place(real) });
+    addTree(this.members, real, this.#toImagePath(real));
+    if (real !== file)
+      this.members.set(this.#toImagePath(file), { type: 'link', to: this.#toImagePath(real) });
     for (const path of new Set([file, real].flatMap(listInstallation)))
-      addTree(this.members, path, this.#place(path), { keepsTimes: true });
+      addTree(this.members, path, this.#toImagePath(path), { keepsTimes: true });
     const head = Buffer.alloc(HEAD_BYTES);
     withFile(real, 'r', (descriptor) => readSync(descriptor, head));
     const shebang = /^#!(.*)/.exec(head.toString());
     if (shebang === null) return;
     const [interpreter, ...rest] = shebang[1].trim().split(/\s+/);
-    this.#addSources(real, this.#place(real));
+    this.#addSources(real, this.#toImagePath(real));
     this.#keepAbsolute(interpreter);
     this.#addProgram(interpreter);
     const named = basename(interpreter) === 'env' ? rest.find((word) => !word.startsWith('-')) : undefined;
     if (named === undefined) return;
     const found = resolveCommand(named, this.#program.base, `${this.#program.field}.command`);
-    this.#searchPath.add(dirname(this.#place(found)));
+    this.#searchPath.add(dirname(this.#toImagePath(found)));
     this.#addProgram(found);
   }
 
   /** Adds what a word names, if it is a file, or a directory below the target's. `lib/*` is Java's way to name jars. */
   #addNamed(word: string): void {
     const path = resolve(this.#program.base, word.replace(/\/\*$/, ''));
-    const found = OF_THE_GUEST.test(path) ? undefined : attempt(() => statSync(path));
+    const found = KERNEL_PATH.test(path) ? undefined : attempt(() => statSync(path));
     const isBelowBase = this.#isInBase(path) && path !== this.#program.base;
     if (found === undefined || !(found.isFile() || isBelowBase) || changesByItself(path)) return;
-    const placed = isAbsolute(word) ? this.#place(path) : join(APP, relative(this.#program.base, path));
+    const placed = isAbsolute(word) ? this.#toImagePath(path) : join(APP, relative(this.#program.base, path));
     this.#keepAbsolute(word);
     addTree(this.members, path, placed);
     this.#addSources(path, placed);
@@ -140,7 +141,7 @@ class CommandFiles {
     for (const directory of isForNode ? new Set([dirname(script), this.#program.base]) : []) {
       const packages = join(directory, 'node_modules');
       const isCache = (path: string): boolean => basename(path) === '.cache';
-      addTree(this.members, packages, this.#place(packages), { keepsLinks: true, isLeftOut: isCache });
+      addTree(this.members, packages, this.#toImagePath(packages), { keepsLinks: true, isLeftOut: isCache });
     }
   }
 
@@ -158,10 +159,10 @@ class CommandFiles {
     const isLinked = (source: string): boolean => /\.(?:so[.\d]*|node)$|\/s?bin\/[^/]+$/.test(source);
     const { found } = listLibraries([realpathSync(program), ...sources.filter(isLinked)]);
     for (const path of found)
-      if (!this.members.has(this.#place(path))) addTree(this.members, path, this.#place(path));
+      if (!this.members.has(this.#toImagePath(path))) addTree(this.members, path, this.#toImagePath(path));
     const directories = found
       .filter((path) => !USUAL_LIBRARIES.test(path))
-      .map((path) => dirname(this.#place(path)));
+      .map((path) => dirname(this.#toImagePath(path)));
     return [...new Set(directories)].join(':');
   }
 }

@@ -15,25 +15,28 @@ export interface TreeOptions {
 
 /** Adds a file, or a directory with all that it has. Sockets, devices and broken links are left out. */
 export function addTree(members: Members, source: string, path: string, options: TreeOptions = {}): void {
-  const add = (from: string, to: string, above: readonly string[]): void => {
-    if (above.length > 0 && (changesByItself(from) || options.isLeftOut?.(from) === true)) return;
+  const add = (from: string, to: string, ancestors: readonly string[]): void => {
+    if (ancestors.length > 0 && (changesByItself(from) || options.isLeftOut?.(from) === true)) return;
     withinLimit(LIMITS.guestFiles, `--runtime vm: ${source}`, members.size, 'more');
-    const isLink = above.length > 0 && options.keepsLinks === true && lstatSync(from).isSymbolicLink();
+    const isLink = ancestors.length > 0 && options.keepsLinks === true && lstatSync(from).isSymbolicLink();
     if (isLink) return void members.set(to, { type: 'link', to: readlinkSync(from) });
     const real = existsSync(from) ? realpathSync(from) : undefined;
-    if (real === undefined || above.includes(real)) return;
+    if (real === undefined || ancestors.includes(real)) return;
     const found = statSync(real);
     if (found.isFile())
       members.set(to, { type: 'file', source: real, keepsTime: options.keepsTimes === true });
     if (!found.isDirectory()) return;
     members.set(to, { type: 'directory' });
     for (const name of readdirSync(real).sort())
-      add(join(from, name), posix.join(to, name), [...above, real]);
+      add(join(from, name), posix.join(to, name), [...ancestors, real]);
   };
   add(source, path, []);
 }
 
-/** A repository and a store of runs change although the program stays the same. Only its owner may read a store. */
+/**
+ * Whether the path is a Git repository or a store of runs, which change although the program stays the same. A store
+ * without runs is recognized by its name and its private mode.
+ */
 export function changesByItself(path: string): boolean {
   const isNewStore = basename(path) === 'store' && (lstatSync(path).mode & 0o777) === 0o700;
   return basename(path) === '.git' || isNewStore || existsSync(join(path, 'latest', 'test.json'));
@@ -70,12 +73,12 @@ export function listInstallation(program: string): string[] {
       ? ['lib', 'conf', 'pyvenv.cfg'].map((name) => join(prefix, name))
       : [];
   const [stem] = basename(program).split(/[\d.]/);
-  const isOwn = (name: string): boolean => name.split(/[\d.]/)[0] === stem;
+  const belongsToProgram = (name: string): boolean => name.split(/[\d.]/)[0] === stem;
   return ['/usr/lib', '/usr/lib/x86_64-linux-gnu', '/usr/local/lib', '/usr/share']
     .filter((directory) => existsSync(directory))
     .flatMap((directory) =>
       readdirSync(directory)
-        .filter(isOwn)
+        .filter(belongsToProgram)
         .map((name) => join(directory, name)),
     );
 }

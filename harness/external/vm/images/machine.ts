@@ -1,7 +1,6 @@
 /** A *machine* is what the guests of one target start from: its roles' images, a kernel, QEMU and a snapshot. */
 import { existsSync, statSync } from 'node:fs';
 import { isAbsolute, join, posix, resolve } from 'node:path';
-import { getOrInsert } from '../../../base/collections.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { BUILD_TIMEOUT_MS, type BuildWatch, hashOf } from '../../../platform/image/build.ts';
 import { FIRST_STAGE, type Stage, atStage } from '../../launch.ts';
@@ -57,15 +56,15 @@ export async function provideMachine(
   const packages = await providePackages(watch);
   const system = await provideSystem(packages.directory, watch);
   const entries = new Map<string, Entry<ImageFacts>>([[system.about.hash, system]]);
-  const findWindow = (entry: Entry<ImageFacts>): number => {
-    getOrInsert(entries, entry.about.hash, () => entry);
+  const assignWindow = (entry: Entry<ImageFacts>): number => {
+    entries.getOrInsertComputed(entry.about.hash, () => entry);
     return [...entries.keys()].indexOf(entry.about.hash);
   };
   const images = new Map<string, NodeImage[]>();
   for (const role of roles)
     for (const isUpgraded of role.spec.upgrade === undefined ? [false] : [false, true]) {
-      const image = await provideNodeImage({ roles, role, base, isUpgraded }, findWindow, watch);
-      getOrInsert(images, role.name, () => []).push(image);
+      const image = await provideNodeImage({ roles, role, base, isUpgraded }, assignWindow, watch);
+      images.getOrInsertComputed(role.name, () => []).push(image);
     }
   const hardware: Hardware = {
     kernel: join(packages.directory, KERNEL_FILE),
@@ -106,7 +105,7 @@ interface Version {
 
 async function provideNodeImage(
   { roles, role, base, isUpgraded }: Version,
-  findWindow: (entry: Entry<ImageFacts>) => number,
+  assignWindow: (entry: Entry<ImageFacts>) => number,
   watch: BuildWatch,
 ): Promise<NodeImage> {
   const stage = { ...FIRST_STAGE, isUpgraded };
@@ -114,21 +113,22 @@ async function provideNodeImage(
   const { image, command, user } = spec;
   const field = role.name === '' ? 'system' : `${role.name}: system`;
   let program: Entry<ProgramFacts>;
-  let start: Partial<Defaults> = { ...(command !== undefined && { entrypoint: [command], args: [] }) };
+  // A `command` replaces the entry point of an image, unless the image is built from that command.
+  let overrides: Partial<Defaults> = command === undefined ? {} : { entrypoint: [command], args: [] };
   if (image === undefined || (command !== undefined && prefersCommand(spec, command, base))) {
     const words = listLaunches(roles, role, stage).flatMap(({ args = [], env = {} }) => [
       ...args,
       ...Object.values(env),
     ]);
     program = await provideCommandImage({ command: command ?? '', base, words, user, field }, watch);
-    start = {};
+    overrides = {};
   } else if (typeof image === 'object' && 'debian' in image)
     program = await provideDebianImage(image.debian, watch);
   else program = await provideDockerImage(locateImage(image, base), watch);
   const { defaults } = program.about;
-  const window = findWindow(program);
-  const volumes = await provideVolumes(spec, base, field, findWindow, watch);
-  return { ...defaults, ...start, user: user ?? defaults.user, window, volumes };
+  const window = assignWindow(program);
+  const volumes = await provideVolumes(spec, base, field, assignWindow, watch);
+  return { ...defaults, ...overrides, user: user ?? defaults.user, window, volumes };
 }
 
 /** A program beside the target needs no Docker. Any other command may have another version here than in the image. */
@@ -141,7 +141,7 @@ async function provideVolumes(
   { volumes = {} }: Role,
   base: string,
   field: string,
-  findWindow: (entry: Entry<ImageFacts>) => number,
+  assignWindow: (entry: Entry<ImageFacts>) => number,
   watch: BuildWatch,
 ): Promise<Volume[]> {
   const members: Members = new Map();
@@ -166,6 +166,6 @@ async function provideVolumes(
     doing: 'building the image of the volumes',
     build,
   };
-  const window = findWindow(await provide(recipe, watch));
+  const window = assignWindow(await provide(recipe, watch));
   return mounts.map((mount) => ({ ...mount, window }));
 }

@@ -13,7 +13,7 @@ import { BUILD_TIMEOUT_MS } from '../../../platform/image/build.ts';
 import { type CommandOptions, runCommand } from '../../../platform/run-command.ts';
 
 export const IMAGE_FILE = 'image';
-/** Each size of a window needs a snapshot of its own, so the file is sparse, and has one of few sizes. */
+/** Each size of a window needs its own snapshot. So an image is padded, as a sparse file, to one of a few sizes. */
 const WINDOW_BYTES = { least: 2 ** 30, factor: 4 };
 const OPTIONS = ['-noI', '-noD', '-noF', '-noX', '-no-xattrs', '-mkfs-time', '0', '-quiet', '-no-progress'];
 const OUTPUT_LINES = 8;
@@ -75,7 +75,7 @@ export async function squashMembers(
     mkdirSync(parent, { recursive: true });
     stageMember(member, staged);
   }
-  for (const path of directories) settle(path, 0o755);
+  for (const path of directories) setModeAndTime(path, 0o755);
   await runTool(['mksquashfs', stage, join(directory, IMAGE_FILE), '-all-root', '-no-exports', ...OPTIONS], {
     signal,
     environment: { SOURCE_DATE_EPOCH: undefined },
@@ -90,15 +90,15 @@ function stageMember(member: Member, path: string): void {
     lutimesSync(path, 0, 0);
   } else if (member.type === 'text') {
     writeFileSync(path, member.text);
-    settle(path, 0o644);
+    setModeAndTime(path, 0o644);
   } else if (member.type === 'file') {
     const { mode, mtime } = statSync(member.source);
     copyFileSync(member.source, path, constants.COPYFILE_FICLONE);
-    settle(path, mode & constants.S_IXUSR ? 0o755 : 0o644, member.keepsTime === true ? mtime : 0);
+    setModeAndTime(path, mode & constants.S_IXUSR ? 0o755 : 0o644, member.keepsTime === true ? mtime : 0);
   }
 }
 
-function settle(path: string, mode: number, time: Date | number = 0): void {
+function setModeAndTime(path: string, mode: number, time: Date | number = 0): void {
   chmodSync(path, mode);
   utimesSync(path, time, time);
 }

@@ -1,6 +1,5 @@
 /** Turns what the ring has seen into packets with their fate, and those into lines for people. All of it is pure. */
 import { attempt } from '../../../base/attempt.ts';
-import { getOrInsert } from '../../../base/collections.ts';
 import { hideText } from '../../../base/secrets/hide.ts';
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../../base/time.ts';
 import { formatTable, spanWords } from '../../../base/words.ts';
@@ -51,9 +50,10 @@ export function listPackets(
     if (bytes[0] >> 4 !== IP.version) continue;
     const packet = attempt(() => decode(sighting, byAddress));
     if (packet === undefined || packet.to.port === PING_PORT) continue;
-    const copies = getOrInsert(underway, bytes.toString('latin1', 0, IDENTIFYING_BYTES), () => []);
+    const copies = underway.getOrInsertComputed(bytes.toString('latin1', 0, IDENTIFYING_BYTES), () => []);
     const sent = isDelivery ? copies.pop() : undefined;
     if (sent === undefined) packets.push(packet);
+    // The ring sees no delivery to the clients, and no fault affects their link.
     if (isDelivery || packet.to.name === CLIENTS) (sent ?? packet).deliveredNs = timeNs;
     else copies.push(packet);
   }

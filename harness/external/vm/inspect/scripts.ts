@@ -34,14 +34,17 @@ mkdir ${TOOLS}/proc ${NODE_DEVICES}/splitbrain ${NODE_DEVICES}/pts /dev/pts
 cp /bin/busybox ${BUSYBOX}; mkfifo ${REQUESTS}
 mount --bind /proc ${TOOLS}/proc; mount -t devpts pts /dev/pts`;
 
-const ASK_HOST = `output=${locateResponse('$$', 'output')} error=${locateResponse('$$', 'error')}
+const ASK_HOST_SCRIPT = `output=${locateResponse('$$', 'output')} error=${locateResponse('$$', 'error')}
 echo "$$ $SPLITBRAIN_NODE \${0##*/} $*" > ${REQUESTS}
 until [ -e $output -o -e $error ]; do usleep 10000; done
 [ -e $output ] && exec cat $output
 cat $error >&2; exit 1`;
 
-/** A shell that reads a script reads ahead, so a second shell would miss its lines, and the first would run them. */
-const ON = `cd ${TOOLS}/enter
+/**
+ * The command `on <node>`. Without a terminal it needs a command: the outer shell reads its input ahead, so it would
+ * run the lines that were meant for the inner shell.
+ */
+const ON_SCRIPT = `cd ${TOOLS}/enter
 [ -f "$1" ] || { echo 'usage: on <node> [<command>], where <node> is one of' * >&2; exit 1; }
 [ $# = 1 -a ! -t 0 ] && { echo "on: without a terminal, give a command, as in: on $1 ls" >&2; exit 1; }
 node=$1; shift
@@ -73,7 +76,7 @@ export function writeScripts(guest: Guest, files: GuestFiles, nodes: readonly No
     guest.call('chmod', `${TOOLS}/${name}`, 0o755);
   };
   for (const name of ['bin', 'enter']) files.makeDirectory(`${TOOLS}/${name}`);
-  for (const name of COMMANDS) write(`bin/${name}`, ASK_HOST);
-  write('bin/on', ON);
+  for (const name of COMMANDS) write(`bin/${name}`, ASK_HOST_SCRIPT);
+  write('bin/on', ON_SCRIPT);
   for (const node of nodes) write(`enter/${node.id}`, writeEnter(node));
 }

@@ -15,7 +15,10 @@ import type { GuestSyncs } from '../guest/syncs.ts';
 import { ATTRIBUTES } from '../process.ts';
 import { REQUESTS, SETUP, enterNode, locateResponse } from './scripts.ts';
 
-/** A busy guest takes ten times as long, and hears no Ctrl-C meanwhile. An idle one costs by its slices. */
+/**
+ * How long the guest runs at a time. A busy guest needs ten times as much real time, and cannot be interrupted
+ * meanwhile. An idle guest costs CPU time for each slice, so it gets longer ones.
+ */
 const SLICE_MS = { busy: 20, idle: 200 };
 const INPUT_BYTES = 4096;
 /** Of a line that is held back until it is whole. */
@@ -122,7 +125,7 @@ async function relay(shell: Shell, wiring: Wiring, pid: number, cleanups: Dispos
   const requests = files.open(REQUESTS, READ_WRITE | OPEN.nonblock);
   const watched = [syncs.listener, requests, ...outputs.map(({ file }) => file)];
   const polled = packInts(...watched.flatMap((file) => [file, EPOLL.in]));
-  // As with `| head`.
+  // The reader of the output may close it early, as `| head` does.
   const readerLeft = new Bell();
   streams.stdout.once('error', () => readerLeft.ring());
   let idleMs = 0;

@@ -55,7 +55,9 @@ export function dumpStacks(target: FrozenProcess): string | undefined {
   const language: Language = LANGUAGES[name];
   const title = `process ${pid} (${name})`;
   const [, caught] = /^SigCgt:\s*(\w+)/m.exec(files.readText(`/proc/${pid}/status`)) ?? [];
-  if (((BigInt(`0x${caught}`) >> BigInt(SIGNALS[language.signal] - 1)) & 1n) === 0n)
+  const signalBit = 1n << BigInt(SIGNALS[language.signal] - 1);
+  const handlesSignal = (BigInt(`0x${caught}`) & signalBit) !== 0n;
+  if (!handlesSignal)
     throw new UsageError(
       `${title} does not handle ${language.signal}: it is still starting, or has the flag -Xrs`,
     );
@@ -94,6 +96,7 @@ function signalAndRead(
     for (let chunk; typeof (chunk = guest.read(file)) !== 'number' && chunk.length > 0;) chunks.push(chunk);
     return chunks;
   };
+  // Discard the output from before the signal.
   readAll();
   for (const { name: thread } of files.list(`/proc/${pid}/task`)) {
     const name = files.readText(`/proc/${pid}/task/${thread}/comm`).trimEnd();

@@ -4,7 +4,6 @@
  */
 import { parseArgs } from 'node:util';
 import { attempt } from '../../../base/attempt.ts';
-import { getOrInsert } from '../../../base/collections.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { formatCount, formatList, plural, printableLines } from '../../../base/words.ts';
 import type { NodeState } from '../../../cluster/cluster.ts';
@@ -55,6 +54,7 @@ export class StoppedGuest {
   constructor(parts: GuestParts, startedNs: number) {
     this.#parts = parts;
     this.#startedNs = startedNs;
+    // The handover has set a failure, only to keep the run from making further calls.
     parts.guest.failure = undefined;
     // Reading the ring and reconnecting a disk may wait, and the nodes would run meanwhile.
     const frozen = parts.nodes.map(({ place }) => this.#freeze(place));
@@ -82,7 +82,8 @@ export class StoppedGuest {
     const isPaused = files.readText(`${cgroup}/cgroup.freeze`).trim() === '1';
     files.write(`${cgroup}/cgroup.freeze`, '1');
     const pids = files.readText(`${cgroup}/cgroup.procs`).split('\n').filter(Boolean).map(Number);
-    return { ...place, pids, state: pids.length === 0 ? 'down' : isPaused ? 'paused' : 'running' };
+    if (pids.length === 0) return { ...place, pids, state: 'down' };
+    return { ...place, pids, state: isPaused ? 'paused' : 'running' };
   }
 
   #showStacks(from: NodeId, words: readonly string[]): string {
@@ -94,7 +95,9 @@ export class StoppedGuest {
       throw new UsageError(`${id} is down; stop earlier with --break-at to see its stacks`);
     const dumps = pids.flatMap(
       (pid) =>
-        getOrInsert(this.#stacks, pid, () => dumpStacks({ ...this.#parts, pid, cgroup: slot.cgroup })) ?? [],
+        this.#stacks.getOrInsertComputed(pid, () =>
+          dumpStacks({ ...this.#parts, pid, cgroup: slot.cgroup }),
+        ) ?? [],
     );
     if (dumps.length > 0) return printableLines(dumps.join('\n'));
     throw new UsageError(
@@ -108,12 +111,8 @@ export class StoppedGuest {
     const given = attempt(() => parseArgs({ args: words, options: PACKETS_FLAGS, allowPositionals: true }));
     const { n: count = String(PACKETS_SHOWN), v: isWhole = false } = given?.values ?? {};
     const named = given?.positionals ?? [];
-    if (
-      !given ||
-      named.length > 2 ||
-      !named.every((name) => names.includes(name)) ||
-      !/^[1-9]\d*$/.test(count)
-    )
+    const areNamesValid = named.length <= 2 && named.every((name) => names.includes(name));
+    if (given === undefined || !areNamesValid || !/^[1-9]\d*$/.test(count))
       throw new UsageError(
         `usage: packets [-n <count>] [-v] [<node> [<node>]], where <node> is one of ${names.join(' ')}`,
       );

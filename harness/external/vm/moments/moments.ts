@@ -1,7 +1,7 @@
 /**
- * The moments of a node in the guest (node/moments.ts): what it does to its files, and what it sends. The guest has one
- * processor, and the agent has the highest priority. So a node runs no further instruction of its program between a
- * moment and the host's response to it.
+ * Watches the moments at which a node in the guest can be crashed (node/moments.ts): its changes of files, and the
+ * messages that it sends. The guest has one processor, and the agent has the highest priority. So the node's program
+ * runs no instruction between a moment and the host's response to it.
  */
 import { asPromise } from '../../../base/settle.ts';
 import type { CrashPoint } from '../../../cluster/cluster.ts';
@@ -11,7 +11,7 @@ import type { Simulation } from '../../../simulator/application/simulation.ts';
 import { nameMessage } from '../../../simulator/application/message-names.ts';
 import { GATEWAY } from '../guest/layout.ts';
 import { PING_PORT } from '../network.ts';
-import type { Surroundings } from '../process.ts';
+import type { NodeContext } from '../process.ts';
 import { type CallRulesPlan, CallRules } from './call-rules.ts';
 import { FileEvents, type FileVerb } from './file-events.ts';
 import { type SentMessage, SentMessages } from './sent-messages.ts';
@@ -20,7 +20,7 @@ import type { HeldSync } from '../guest/syncs.ts';
 
 const SIZE_CLASS_MIN = 16;
 
-interface Victim extends Pick<CallRulesPlan, 'freeze'> {
+interface NodeControl extends Pick<CallRulesPlan, 'freeze'> {
   isPaused(): boolean;
   /** Resolves when the node can be restarted. */
   die(byPowerFailure: boolean): Promise<void>;
@@ -30,7 +30,7 @@ export class NodeMoments {
   readonly rules: CallRules;
   /** Whether the program has been seen to listen since its start. */
   isUp = false;
-  readonly #victim: Victim;
+  readonly #node: NodeControl;
   readonly #points: CrashPoints;
   readonly #fileEvents: FileEvents;
   readonly #messages: SentMessages;
@@ -40,21 +40,21 @@ export class NodeMoments {
   #death = Promise.resolve();
 
   constructor(
-    { id, guest, files, slot }: Surroundings,
+    { id, guest, files, slot }: NodeContext,
     simulation: Simulation,
     data: string,
-    victim: Victim,
+    node: NodeControl,
   ) {
     const { world, time, settings } = simulation;
-    this.#victim = victim;
+    this.#node = node;
     const random = world.random(`syncs/${id}`);
-    this.rules = new CallRules({ ...victim, time, drawSyncMs: createSyncTimes(settings, random) });
+    this.rules = new CallRules({ ...node, time, drawSyncMs: createSyncTimes(settings, random) });
     this.#points = new CrashPoints(simulation, {
       id,
       isUp: () => this.isUp,
       hasUnsyncedData: () => this.#unsynced.size > 0,
       die: (_, byPowerFailure) => {
-        this.#death = victim.die(byPowerFailure);
+        this.#death = node.die(byPowerFailure);
         // `callOff` and `arm` report the error.
         this.#death.catch(() => undefined);
       },
@@ -87,7 +87,7 @@ export class NodeMoments {
     if (!(await this.rules.performSync(sync, file))) return;
     this.#unsynced.delete(file);
     // A crash would end the pause before its probe has seen it.
-    if (!this.#victim.isPaused()) this.#points.passFile('disk', 'synced', file);
+    if (!this.#node.isPaused()) this.#points.passFile('disk', 'synced', file);
   }
 
   async arm(crash: CrashPoint | undefined): Promise<void> {
@@ -129,7 +129,7 @@ export class NodeMoments {
 
   #passMessage({ address, port, content }: SentMessage): void {
     // For a paused node, the kernel only sends old messages again.
-    if (port === PING_PORT || this.#victim.isPaused()) return;
+    if (port === PING_PORT || this.#node.isPaused()) return;
     if (address === GATEWAY) this.#points.pass('answer', 'sent a response');
     else this.#points.pass('send', `sent ${describeMessage(content)}`);
   }

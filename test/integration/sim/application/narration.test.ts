@@ -4,7 +4,7 @@ import { withParam } from '../../../../harness/base/loading/parameters.ts';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { Journal } from '../../../../harness/explore/evaluate/journal.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { Dialogue } from '../../../../harness/external/simulated/narration/words.ts';
+import { ConnectionDecoder } from '../../../../harness/external/simulated/narration/words.ts';
 import { COUNT, listedScenario, statementFault } from '../../../fixtures/external/app/scenarios.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { readStoredRun } from '../../../../harness/repro/run/stored-run.ts';
@@ -122,7 +122,7 @@ describe('the narration of a simulated application', () => {
   });
 
   it('should show neither passwords nor raw bytes', () => {
-    const say = (wire, text) => new Dialogue(wire).ask(Buffer.from(text))[0].message;
+    const say = (wire, text) => new ConnectionDecoder(wire).decodeRequests(Buffer.from(text))[0].message;
     assert.equal(say('redis', '*2\r\n$3\r\nGET\r\n$3\r\nabc\r\n').text, 'GET abc');
     assert.equal(say('redis', '*2\r\n$4\r\nAUTH\r\n$3\r\nabc\r\n').text, 'AUTH ***');
     assert.equal(say('redis', 'AUTH abc\r\n').text, 'AUTH ***');
