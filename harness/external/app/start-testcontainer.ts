@@ -55,12 +55,15 @@ export async function startTestcontainer(
   labels: Record<string, string>,
   field: string,
 ): Promise<Started> {
-  // Ryuk, the reaper of testcontainers, needs a registry, and our labels do its job. The user may still ask for it.
-  const { TESTCONTAINERS_RYUK_DISABLED = 'true' } = process.env;
-  const variables = { ...(await prepareTestcontainers(endpoint)), TESTCONTAINERS_RYUK_DISABLED };
+  const variables = await prepareTestcontainers(endpoint);
   const started = await withVariables(variables, async () => {
-    const made = Object(await create()) as Partial<ContainerBuilder & Started>;
+    const made = Object(await create()) as Partial<
+      ContainerBuilder & Started & { withAutoCleanup(isOn: boolean): unknown }
+    >;
     made.withLabels?.(labels);
+    // Our labels do the job of Ryuk, the reaper of testcontainers, which needs a registry. The variable that disables
+    // Ryuk would do so for the rest of the process, and the containers of the user's own tests would leak.
+    if (process.env['TESTCONTAINERS_RYUK_DISABLED'] !== 'false') made.withAutoCleanup?.(false);
     // A container that the function has started has no labels, so nothing else would remove it.
     await made.stop?.();
     return made.start?.();

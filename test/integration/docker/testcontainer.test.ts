@@ -156,7 +156,10 @@ describe('testcontainer', () => {
 
     it('should refuse a container that the function has started, and remove it', async () => {
       let started;
-      await assertRefused(async () => (started = await diary().start()), /a container that is not started/);
+      await assertRefused(
+        async () => (started = await diary().withAutoCleanup(false).start()),
+        /a container that is not started/,
+      );
       await assert.rejects(
         engine.ask('inspect', (docker) => docker.getContainer(started.getId()).inspect()),
         { status: 404 },

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { describeService } from '../../../../../harness/external/app/place.ts';
-import { readCredentials } from '../../../../../harness/external/app/start-testcontainer.ts';
+import {
+  readCredentials,
+  startTestcontainer,
+} from '../../../../../harness/external/app/start-testcontainer.ts';
 import { adaptToTests } from '../../../../../harness/project/tests-system.ts';
 import { runtimeNames, runtimeOfSystem } from '../../../../../harness/external/runtimes.ts';
 import { SYSTEM } from '../../../../../harness/external/shape.ts';
@@ -41,6 +44,25 @@ describe('testcontainer', () => {
       () => testcontainer(create, { login: { pasword: '' } }),
       /login: there is no option "pasword"/,
     );
+  });
+
+  it("should do without Ryuk unless the user asks for it, and leave it on for the user's containers", async () => {
+    const { env } = process;
+    /** The variable as testcontainers reads it, once for the whole process, and whether the container needs Ryuk. */
+    async function startWith(variables) {
+      process.env = variables;
+      let usesRyuk = true;
+      const container = {
+        withAutoCleanup: (isOn) => (usesRyuk = isOn),
+        start: () => [process.env.TESTCONTAINERS_RYUK_DISABLED, usesRyuk],
+      };
+      const endpoint = { address: 'unix:///unused.sock' };
+      return startTestcontainer({ create: () => container }, endpoint, {}, 'db').finally(
+        () => (process.env = env),
+      );
+    }
+    assert.deepEqual(await startWith({}), [undefined, false]);
+    assert.deepEqual(await startWith({ TESTCONTAINERS_RYUK_DISABLED: 'false' }), ['false', true]);
   });
 
   it('should take the login from a module, unless the options have one', () => {
