@@ -2,7 +2,7 @@
  * Makes a client from one function for each kind of operation. The functions only talk to the system. This file
  * decides the outcome, and it says `fail` only when the operation cannot have had an effect:
  *
- * - the function returns: `ok`;
+ * - the function returns: `ok`, unless it was unexpectedly redirected to a login page;
  * - it throws a `Refusal`, the system's own word that nothing happened: `fail`;
  * - a request of a `user` gets a status from 400 to 499, and no other request may have written: `fail`;
  * - `connect` throws, or the function throws `NeverSent` before any of its bytes has left: `fail`;
@@ -22,6 +22,7 @@ import { OperationLog } from '../exchanges/operation-log.ts';
 import { addCountedTraffic } from '../exchanges/traffic.ts';
 import type { ExchangeWatch } from '../exchanges/watch.ts';
 import { withSession } from '../http/callable-name.ts';
+import { assertLoggedIn } from '../http/login-redirects.ts';
 import { HttpRefusal } from '../http/users.ts';
 import { type ConnectionLife, type Slot, borrowSlot } from './kept-connections.ts';
 import { type Visit, duringVisit } from '../visit.ts';
@@ -215,7 +216,9 @@ class OperationsClient implements Client {
       if (log !== undefined && !isDriverTested) this.#observers.exchanges?.noteDriverRetry(log, f);
     };
     try {
-      return await sockets.during(f, () => this.#call(perform, call, visit), onDriverRetry);
+      const result = await sockets.during(f, () => this.#call(perform, call, visit), onDriverRetry);
+      assertLoggedIn(system, f, visit);
+      return result;
     } catch (error) {
       if (!(error instanceof NeverSent || error instanceof HttpRefusal)) throw error;
       // On a shared connection, nothing tells whose bytes have left.

@@ -173,6 +173,29 @@ describe('user(name)', () => {
     await assert.rejects(ann.get('/loop'), /too many redirects/);
   });
 
+  it('should not take a redirect to the login page for a success, unless the operation always ends there', async () => {
+    const redirectTo =
+      (method) =>
+      ({ user, value }) =>
+        user('ann')[method](`/?status=302&location=${value}`);
+    const { perform } = await start({
+      write: redirectTo('post'),
+      read: redirectTo('get'),
+      signUp: redirectTo('post'),
+    });
+    const findType = async (f, location) => (await perform(f, location)).type;
+    for (const f of ['write', 'read']) {
+      assert.equal(await findType(f, '/authors?from=/login'), 'ok');
+      assert.partialDeepStrictEqual(await perform(f, '/users/sign_in?token=1'), {
+        type: 'info',
+        error:
+          'redirected to the login page /users/sign_in; if a fault may end a session, move the login to `connect`',
+      });
+      assert.equal(await findType(f, '/notes/1'), 'ok');
+    }
+    assert.deepEqual([await findType('signUp', '/login'), await findType('signUp', '/login')], ['ok', 'ok']);
+  });
+
   it('should record a refusal as having no effect only if no other request may have written', async () => {
     const before = {
       nothing: () => undefined,
