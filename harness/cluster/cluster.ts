@@ -465,8 +465,6 @@ export interface Runtime {
    * it cannot trace or debug them, and most of its settings do not apply.
    */
   readonly isOpaque?: boolean;
-  /** For a simulated external system: the same system on real processes. Rejects if it cannot run there. */
-  createReal?(): Promise<Runtime>;
   /** Checks the machine within a few seconds, without changing anything. */
   probe(): Promise<Availability>;
   /** Does the work that all clusters share, such as an application's migration. Await it before `create`. */

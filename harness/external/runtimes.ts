@@ -59,10 +59,10 @@ function listServiceMakers(
   const asProcesses: Maker = (target) => withMigration(system, target, 'process', makeProcesses);
   const docker = roles.every(({ image, start }) => (image ?? start) !== undefined) && { docker: inPods };
   const process = canRunAsProcesses(roles) && { process: asProcesses };
-  const simulate: ServiceMaker = async (given, target) => ({
-    ...(await (await import('./simulated/runtime.ts')).simulateSystem(given, target)),
-    createReal: () => asProcesses(target),
-  });
+  const simulate: ServiceMaker = async (given, target) => {
+    const { simulateSystem } = await import('./simulated/runtime.ts');
+    return simulateSystem(given, target);
+  };
   const simulated: Maker = (target) => withMigration(system, target, 'process', simulate, makeProcesses);
   // If the user asks for the simulator, its own check runs, whose error names the role that it cannot simulate.
   const sim = (asked === 'sim' || roles.every(seemsSimulable)) && { sim: simulated };
