@@ -1,4 +1,4 @@
-/** For reads whose failure only means that there is no value: a process that has ended, a line that is not JSON. */
+/** Helpers for reads whose failure only means that there is no value, such as parsing a line that is not JSON. */
 import { readFileSync } from 'node:fs';
 import type { Json } from './json.ts';
 

@@ -11,24 +11,25 @@ export type Decimal = number | string;
 /** Every decimal with this many digits is exact as a number. */
 const DIGITS_MAX = 15;
 /** No number prints more than 17 significant digits. */
-const TOO_LONG = /^-?[1-9][\d.]{17,}[1-9]$/;
+const TOO_MANY_DIGITS = /^-?[1-9][\d.]{17,}[1-9]$/;
 /** More zeros than this are written as an exponent. */
 const ZEROS_MAX = 40;
-/** The texts that arithmetic takes. Its cost grows with digits and exponent. */
+/** The texts that the arithmetic below accepts. They are bounded, because its cost grows with digits and exponent. */
 const COMPUTABLE = /^-?\d{1,1000}(?:\.\d{1,1000})?(?:e-?\d{1,3})?$/;
 
 /** The value of a number's text, such as `1.50` or `1e-7`. */
 export function exactNumber(text: string): Decimal {
   if (text.length <= DIGITS_MAX && !/e/i.test(text)) return Number(text);
-  if (text.length > 18 && TOO_LONG.test(text)) return text;
+  if (text.length > 18 && TOO_MANY_DIGITS.test(text)) return text;
   const number = Number(text);
   // `String` keeps its results in a cache, which makes work for the garbage collector.
   if (JSON.stringify(number) === text) return number;
-  const spelling = respell(text);
-  return Number.isFinite(number) && respell(String(number)) === spelling ? number : spelling;
+  const spelling = normalize(text);
+  return Number.isFinite(number) && normalize(String(number)) === spelling ? number : spelling;
 }
 
-function respell(text: string): string {
+/** Returns the single spelling that this file uses for the value of `text`. */
+function normalize(text: string): string {
   const big = toBig(text.replace(/^\+/, ''));
   const digits = big.c.join('');
   const exponent = big.e + 1 - digits.length;
@@ -57,12 +58,13 @@ const isSafe = (value: Decimal): value is number => Number.isSafeInteger(value);
 
 /** Amounts of money are mostly whole millionths, whose sums need no library. */
 const MILLION = 1e6;
-const isShort = (value: Decimal): value is number =>
+const isWholeMillionths = (value: Decimal): value is number =>
   typeof value === 'number' && Math.abs(value) < 5e8 && Math.round(value * MILLION) / MILLION === value;
 
 export function plus(a: Decimal, b: Decimal): Decimal {
   if (isSafe(a) && isSafe(b) && isSafe(a + b)) return a + b;
-  if (isShort(a) && isShort(b)) return (Math.round(a * MILLION) + Math.round(b * MILLION)) / MILLION;
+  if (isWholeMillionths(a) && isWholeMillionths(b))
+    return (Math.round(a * MILLION) + Math.round(b * MILLION)) / MILLION;
   return fromBig(toBig(a).plus(b));
 }
 
@@ -84,7 +86,7 @@ export function modulo(value: Decimal, divisor: Decimal): Decimal {
 /** Negative if `a` is less than `b`, and positive if it is greater. */
 export function compare(a: Decimal, b: Decimal): number {
   if (a === b) return 0;
-  // Rounding keeps the order of values that it keeps apart.
+  // If the rounded values differ, the exact values have the same order.
   if (Number(a) !== Number(b)) return Number(a) - Number(b);
   return toBig(a).cmp(b);
 }

@@ -16,12 +16,13 @@ export function readEnvironment(names: readonly string[], shell = process.env): 
     .sort()
     .map((name) => {
       const value = shell[name];
-      return [name, value === undefined ? null : mayBeSecret(name, value) || value] as const;
+      if (value === undefined) return [name, null] as const;
+      return [name, mayBeSecret(name, value) ? true : value] as const;
     });
   return Object.fromEntries(entries);
 }
 
-/** A key may stand under any name, such as `STRIPE`. */
+/** Also judges the value alone, because an API key may be stored under any name, such as `STRIPE`. */
 function mayBeSecret(name: string, value: string): boolean {
   const isKey = value.length >= KEY_LENGTH_MIN && !/^[./~]/.test(value) && resemblesApiKey(value);
   return isKey || isSecretVariable(name, value);

@@ -21,7 +21,7 @@ export class HarnessError extends Error {
   override readonly name = 'HarnessError';
 }
 
-/** The machine that runs the nodes has failed. Their silence is no fault of theirs, so the run must not be judged. */
+/** The machine that runs the nodes has failed. The nodes are not to blame for that, so the run gets no verdict. */
 export class MachineFailure extends HarnessError {}
 
 /** For `catch`: turns an error of these classes into undefined, and rethrows any other. */
@@ -50,7 +50,7 @@ export function isFetchFailure(error: unknown): error is TypeError {
   );
 }
 
-/** Like `messageOf`. The message of `fetch`, or of an error for several addresses, says nothing by itself. */
+/** Like `messageOf`, but adds the cause for `fetch` and for an AggregateError, whose own messages do not name it. */
 export function describeNetworkError(error: unknown): string {
   if (isFetchFailure(error)) return `${error.message}: ${describeNetworkError(error.cause)}`;
   return messageOf(error) || (error instanceof AggregateError ? messageOf(error.errors[0]) : '');
@@ -72,7 +72,8 @@ export function findSimilarName(typed: string, known: readonly string[]): string
   const least = Math.min(...distances);
   const nearest = known[distances.indexOf(least)];
   const { length } = plain(typed);
-  return least >= length || least > Math.max(1, Math.floor(length / 3)) ? undefined : nearest;
+  const typosMax = Math.max(1, Math.floor(length / 3));
+  return least < length && least <= typosMax ? nearest : undefined;
 }
 
 /**

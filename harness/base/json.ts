@@ -33,7 +33,7 @@ export function setElements(value: JsonObject): readonly Json[] | undefined {
 /**
  * `canonical` hands longer lists to JSON.stringify, which is faster because it does not make a string for each item.
  */
-const SHORT_LIST = 8;
+const SHORT_LIST_MAX = 8;
 
 /**
  * A canonical string for a JSON value, independent of the order of properties and set elements. It makes keys and
@@ -46,7 +46,7 @@ export function canonical(value: Json): string {
   let text = '';
   if (Array.isArray(value)) {
     const items = value as readonly Json[];
-    if (items.length > SHORT_LIST && items.every(isSimple)) return JSON.stringify(items);
+    if (items.length > SHORT_LIST_MAX && items.every(isPrimitive)) return JSON.stringify(items);
     for (const item of items) text += text === '' ? canonical(item) : `,${canonical(item)}`;
     return `[${text}]`;
   }
@@ -67,8 +67,7 @@ function quoted(text: string): string {
   return PLAIN.test(text) ? `"${text}"` : JSON.stringify(text);
 }
 
-/** Whether the value is a primitive, so that no order of properties can affect its text. */
-function isSimple(value: Json): boolean {
+function isPrimitive(value: Json): boolean {
   return typeof value !== 'object' || value === null;
 }
 

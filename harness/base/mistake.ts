@@ -9,15 +9,19 @@ import { UsageError, isFetchFailure, messageOf } from './errors.ts';
 import { type ScriptLocation, type StackFrame, placeName, sourceOf, userPlaceIn } from './stack.ts';
 
 /** The global name under which the debugger finds the function. */
-const SUBJECT = 'splitbrainSubject';
+const GLOBAL_NAME = 'splitbrainSubject';
 
 /** Error types that the JavaScript engine throws for programming mistakes. Other code rarely throws them. */
-const SLIPS: ReadonlySet<string> = new Set(['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError']);
+const PROGRAMMING_ERRORS: ReadonlySet<string> = new Set([
+  'RangeError',
+  'ReferenceError',
+  'SyntaxError',
+  'TypeError',
+]);
 
-/** Cache of `atFunction`. */
-const known = new WeakMap<object, string>();
+const placesByFunction = new WeakMap<object, string>();
 /** The URLs of the scripts that the inspector has listed, by id. */
-const scripts = new Map<string, string>();
+const scriptUrls = new Map<string, string>();
 
 /**
  * The error's message, with the line of the user's code that threw it. If no such line is known, adds the place of
@@ -31,7 +35,7 @@ export function describeThrown(error: unknown, called?: unknown): string {
 
 /** Whether an error comes from wrong code, such as a misspelt name, and not from a failed operation. */
 export function isProgrammingError(error: unknown): boolean {
-  return error instanceof Error && SLIPS.has(error.name) && !isFetchFailure(error);
+  return error instanceof Error && PROGRAMMING_ERRORS.has(error.name) && !isFetchFailure(error);
 }
 
 /** Returns ` (at /home/me/target.ts:12)`, or an empty text if the place is unknown. */
@@ -44,7 +48,9 @@ export function atPlace(place: StackFrame | undefined): string {
  * file.
  */
 export function atFunction(code: unknown): string {
-  return typeof code === 'function' ? getOrInsert(known, code, () => atPlace(definitionOf(code))) : '';
+  return typeof code === 'function'
+    ? getOrInsert(placesByFunction, code, () => atPlace(definitionOf(code)))
+    : '';
 }
 
 /** Describes the value that a function returned, in a few words: `nothing`, `a function`, `5`. */
@@ -62,10 +68,10 @@ export function definitionOf(code: object): StackFrame | undefined {
   const session = new (process.getBuiltinModule('node:inspector').Session)();
   let place: StackFrame | undefined;
   session.connect();
-  Reflect.set(globalThis, SUBJECT, code);
+  Reflect.set(globalThis, GLOBAL_NAME, code);
   try {
     // The session delivers each answer before `post` returns.
-    session.post('Runtime.evaluate', { expression: `globalThis.${SUBJECT}` }, (_, { result }) => {
+    session.post('Runtime.evaluate', { expression: `globalThis.${GLOBAL_NAME}` }, (_, { result }) => {
       session.post(
         'Runtime.getProperties',
         { objectId: result.objectId ?? '' },
@@ -73,14 +79,14 @@ export function definitionOf(code: object): StackFrame | undefined {
           const location = internalProperties?.find(({ name }) => name === '[[FunctionLocation]]')?.value
             ?.value as (ScriptLocation & { readonly scriptId: string }) | undefined;
           if (location === undefined) return;
-          if (!scripts.has(location.scriptId)) listScripts(session, location.scriptId);
-          const script = scripts.get(location.scriptId);
+          if (!scriptUrls.has(location.scriptId)) listScripts(session, location.scriptId);
+          const script = scriptUrls.get(location.scriptId);
           if (script?.startsWith('file:') === true) place = { function: '', ...sourceOf(script, location) };
         },
       );
     });
   } finally {
-    Reflect.deleteProperty(globalThis, SUBJECT);
+    Reflect.deleteProperty(globalThis, GLOBAL_NAME);
     session.disconnect();
   }
   return place;
@@ -92,9 +98,9 @@ export function definitionOf(code: object): StackFrame | undefined {
  */
 function listScripts(session: Session, wanted: string): void {
   session.post('Profiler.getBestEffortCoverage', (error, coverage) => {
-    if (error === null) for (const { scriptId, url } of coverage.result) scripts.set(scriptId, url);
+    if (error === null) for (const { scriptId, url } of coverage.result) scriptUrls.set(scriptId, url);
   });
-  if (scripts.has(wanted)) return;
-  session.on('Debugger.scriptParsed', ({ params }) => scripts.set(params.scriptId, params.url));
+  if (scriptUrls.has(wanted)) return;
+  session.on('Debugger.scriptParsed', ({ params }) => scriptUrls.set(params.scriptId, params.url));
   session.post('Debugger.enable');
 }

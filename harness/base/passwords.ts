@@ -22,7 +22,7 @@ function anyCase(pattern: string): string {
 
 const PASS = anyCase('(?:pass|pwd)');
 const NAME_END = String.raw`(?:_?${anyCase('hash')})?(?![\w-])`;
-/** `DB_PASS`, `MYSQL_PWD` and `smtpPass`, but no ticket, and no step of a computation. */
+/** Matches `DB_PASS`, `MYSQL_PWD` and `smtpPass`, but not `boardingPass` or `firstPass`. */
 const LAST_WORD_PASS =
   String.raw`(?:(?:[a-zA-Z\d][-_]|${anyCase('db|pg')})${PASS}|[a-z\d]P(?:ass|wd)|;PWD)` +
   `(?<!${anyCase('(?:boarding|day|season|first|second|last)[-_]?pass')})${NAME_END}`;
@@ -36,7 +36,7 @@ const NAMES_PASSWORD = new RegExp(PASSWORD);
 const NAMES_SECRET = new RegExp(NAME);
 const ENDS_IN_SECRET = new RegExp(`${NAME}$`);
 const HOLDS_SECRET = new RegExp(String.raw`${NAME}(?:[sS]|[-_]?${anyCase('(?:key|hash|value)')})?\W*$`);
-/** Most texts lack these, and this is the fastest way to tell. */
+/** A cheap filter that spares most texts the exact patterns. */
 const STEM = /pass|pwd|secret|credential|(?:api|access|private).?key|token/i;
 /** In data, these words name evidence, such as the id of a session or a key in a store. */
 const ONLY_IN_HEADERS = /auth(?!or(?!i[sz]ation))|cookie|session|[cx]srf/i;
@@ -44,7 +44,7 @@ const ONLY_IN_VARIABLES = /(?:KEY|^PASS|^PWD|SALT|PEPPER|PRIVATE|(?:^|_)PIN)(?:_
 /** The columns of a row of settings, such as `{ name: 'smtp_password', value: '…' }`. */
 const SETTING = { name: /(?:name|key|setting|option|var)\b/i, value: /(?:value|(?:\b|_)val)\b/i };
 const NO_VALUE = /^(?:|true|false|null|nil|undefined)$/i;
-/** Fencing tokens are numbers, and workloads label attempts with a few words. Neither opens a door. */
+/** Tokens that are not credentials: fencing tokens, which are numbers, and labels such as `client attempt 3`. */
 const PLAIN_TOKEN = /^[-\d./:]{1,20}[,)\]}]*$|^\w+ .*\d$/;
 
 const MAY_HAVE_SECRET = new RegExp(`${STEM.source}|://|bearer|basic|[?&](?:key|sig|auth|jwt)`, 'i');
@@ -55,7 +55,7 @@ const IN_HEADER = new RegExp(
     String.raw`(?![a-z]+(?![\w=]))([\w.~+/=-]{4,})`,
   'g',
 );
-/** Without the name of its header, only the decoded `user:password` tells a login from a basic plan. */
+/** "Basic" is also an ordinary word, so a match counts only if it decodes to `user:password`. */
 const BASIC_LOGIN = /\b(Basic )([A-Za-z\d+/]{4,}={0,2})/g;
 /** A field of a multipart form. Its line breaks may have been escaped, or have become spaces. */
 const IN_FORM = /(; name=\\?"[^"]{1,100}"(?:\s|\\[rn])+)(.*?)(?=(?:\r?\n| |\\r\\n)--|$)/gs;
@@ -106,7 +106,7 @@ export function namesPassword(name: string): boolean {
   return NAMES_PASSWORD.test(name);
 }
 
-/** False for most texts, and quick. */
+/** A cheap filter. If it returns false, `hidePasswords` would change nothing. */
 export function mayNameSecret(text: string): boolean {
   return text.length >= 'pwd=x'.length && MAY_HAVE_SECRET.test(text);
 }
@@ -129,13 +129,16 @@ export function namesSecretVariable(name: string): boolean {
   return namesSecret(name) || ONLY_IN_VARIABLES.test(name);
 }
 
-/** The rule. `name` may also be several names, or a text that has them. */
+/** Whether a value under this name must be hidden. `name` may also be several names, or a text that contains them. */
 export function isSecret(name: string, value: string): boolean {
   if (!namesSecret(name) || NO_VALUE.test(value) || ONLY_PLACEHOLDERS.test(value)) return false;
   return NAMES_PASSWORD.test(name) || !PLAIN_TOKEN.test(value);
 }
 
-/** The name by which the rule judges a field: its own, or that of the secret setting whose value it is. */
+/**
+ * The name to pass to `isSecret` for a field. For the `value` of `{ name: 'smtp_password', value: … }`, that is
+ * `smtp_password`. For other fields, it is the field's own name.
+ */
 export function nameField(row: object, field: string): string {
   if (!SETTING.value.test(field)) return field;
   for (const column in row) {
@@ -148,7 +151,7 @@ export function nameField(row: object, field: string): string {
 /** Undefined unless the text is the name of a secret setting. */
 function nameSetting(text: unknown): string | undefined {
   if (typeof text !== 'string' || !/^[\w.:-]{1,100}$/.test(text) || !namesSecret(text)) return undefined;
-  // `password_min_length` has a number that is evidence, as a fencing token is.
+  // A name such as `password_min_length` only mentions a secret. It is judged like `token`, so a number stays visible.
   return ENDS_IN_SECRET.test(text) ? text : 'token';
 }
 
@@ -168,13 +171,13 @@ export function listSecretSettings(sql: string, parameters: readonly string[] = 
     const name = nameSetting(cell.value);
     if (name === undefined) return [];
     const row = labels.indexOf(cell);
-    const listOwn = (): typeof cells => {
+    const listValuesOfSetting = (): typeof cells => {
       // An INSERT without columns, whose values get all words of the statement as their names.
       if (/\bvalues\b/.test(cell.names)) return name === cell.value ? cells.slice(at + 1, at + 2) : [];
       if (row < 0) return [];
       return labels.length === values.length ? [values[row]] : values;
     };
-    return listOwn().flatMap(({ value }) => (isSecret(name, value) ? value : []));
+    return listValuesOfSetting().flatMap(({ value }) => (isSecret(name, value) ? value : []));
   });
 }
 
@@ -231,7 +234,8 @@ export function decodeLogin(base64: string): string | undefined {
 }
 
 function hideInKey(names: string, values: string, hide: (name: string, value: string) => string): string {
-  const [columns, parts] = [names.split(', '), values.split(', ')];
+  const columns = names.split(', ');
+  const parts = values.split(', ');
   if (columns.length !== parts.length) return hide(names, values);
   return parts.map((part, at) => hide(columns[at], part)).join(', ');
 }
@@ -240,7 +244,8 @@ function hideInKey(names: string, values: string, hide: (name: string, value: st
 export function hideInSql(sql: string, replace = mask): string {
   if (!namesSecret(sql)) return sql;
   const settings = listSecretSettings(sql);
-  let [shown, copied] = ['', 0];
+  let shown = '';
+  let copied = 0;
   for (const { text, index, literal, names } of listSqlValues(sql)) {
     if (literal === undefined || !(isSecret(names, literal) || settings.includes(literal))) continue;
     shown += `${sql.slice(copied, index)}'${replace(literal, names)}'`;
@@ -257,7 +262,7 @@ export function hideSecrets(value: Json): Json {
   }) as Json;
 }
 
-/** Names of mere letters that say nothing of a secret. A history has the same few in each of its entries. */
+/** A cache of the field names that cannot name a secret. Every entry of a history repeats the same few names. */
 const plainFields = new Set<string>();
 const PLAIN_FIELDS_MAX = 1000;
 
@@ -267,10 +272,13 @@ function noteIfPlain(field: string): void {
 }
 
 /**
- * Copies only what changes, because a history can fill half of the memory.
+ * Applies `change` to each string and number in a value. Copies only the parts that change, because a history can fill
+ * half of the memory.
  *
- * @param name that of the nearest secret field around the value, and then those of the fields within it. Or empty.
- * @param rename changes the name of a field, unless that has only letters
+ * @param name the name of the nearest enclosing secret field, followed by the names of the fields below it. Empty
+ * outside secret fields.
+ *
+ * @param rename changes the name of a field, unless the name has only letters
  */
 export function mapScalars(
   value: unknown,
@@ -293,10 +301,11 @@ export function mapScalars(
   for (const field in value) {
     const part: unknown = value[field as keyof object];
     const isPlain = plainFields.has(field);
-    const own = isPlain ? field : nameField(value, field);
-    const inner = !isPlain && namesSecret(own) ? own : name && `${name} ${field}`;
+    const judgedName = isPlain ? field : nameField(value, field);
+    const isSecretField = !isPlain && namesSecret(judgedName);
+    const innerName = isSecretField ? judgedName : name && `${name} ${field}`;
     if (!isPlain) noteIfPlain(field);
-    const changed = mapScalars(part, inner, change, rename);
+    const changed = mapScalars(part, innerName, change, rename);
     if (!Object.is(changed, part)) (copy ??= { ...value })[field] = changed;
     isRenamed ||= !isPlain && rename !== undefined && rename(field) !== field;
   }

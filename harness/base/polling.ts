@@ -9,16 +9,16 @@ export interface Polling {
   readonly everyMs: number;
 }
 
-/** Calls `look` until its result `isDone` or the time is up. Returns the last result. Rejects if `look` does. */
+/** Calls `read` until its result `isDone` or the time is up. Returns the last result. Rejects if `read` does. */
 export async function poll<T>(
-  look: () => T | Promise<T>,
-  isDone: (seen: T) => boolean,
+  read: () => T | Promise<T>,
+  isDone: (result: T) => boolean,
   { withinMs, everyMs }: Polling,
 ): Promise<T> {
   const deadline = performance.now() + withinMs;
   for (;;) {
-    const seen = await look();
-    if (isDone(seen) || performance.now() > deadline) return seen;
+    const result = await read();
+    if (isDone(result) || performance.now() > deadline) return result;
     await sleep(everyMs);
   }
 }

@@ -13,7 +13,7 @@ const UTF8_MARK = Buffer.from('\ufeff');
 const UTF16_MARKS: Readonly<Partial<Record<string, string>>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 const NEWLINE = 0x0a;
 
-/** It does not quote the line, which may hold a password. */
+/** This message does not quote the invalid line, which may hold a password. */
 export const WRONG_ENCODING =
   'expected UTF-8, or UTF-16 with a byte order mark, but the file has another encoding or is binary: save it as UTF-8';
 
@@ -55,7 +55,7 @@ export function salvageText(file: string): string {
 /** Converts a file that arrives in pieces to UTF-8 without a mark. UTF-8 itself passes through, which costs nothing. */
 export class Utf8Converter {
   readonly #name: string;
-  /** The first bytes, until they can hold a mark. */
+  /** Collects the first bytes until there are enough to recognize a mark. Undefined once the encoding is known. */
   #head: Buffer | undefined = Buffer.alloc(0);
   #utf16: TextDecoder | undefined;
 
@@ -68,8 +68,11 @@ export class Utf8Converter {
     let bytes = piece;
     if (this.#head !== undefined) {
       if (this.#head.length > 0) bytes = Buffer.concat([this.#head, piece]);
-      this.#head = bytes.length < UTF8_MARK.length && !isLast ? Buffer.from(bytes) : undefined;
-      if (this.#head !== undefined) return Buffer.alloc(0);
+      if (bytes.length < UTF8_MARK.length && !isLast) {
+        this.#head = Buffer.from(bytes);
+        return Buffer.alloc(0);
+      }
+      this.#head = undefined;
       if (UTF8_MARK.equals(bytes.subarray(0, UTF8_MARK.length))) return bytes.subarray(UTF8_MARK.length);
       const encoding = UTF16_MARKS[bytes.toString('hex', 0, 2)];
       if (encoding !== undefined) this.#utf16 = new TextDecoder(encoding, { fatal: true });

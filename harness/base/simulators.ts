@@ -1,4 +1,4 @@
-/** Tells from the name of a runtime what `Runtime.simulates` tells, for stored runs, which have only the name. */
+/** The equivalent of `Runtime.simulates` for stored runs, which have only the name of their runtime. */
 
 /** The runtime of node programs in virtual time, and the default wherever a stored run names none. */
 export const SIM = 'sim';

@@ -71,7 +71,9 @@ interface Level {
  */
 export function listSqlValues(sql: string): (SqlToken & { readonly names: string })[] {
   const tokens = tokenizeSql(sql);
-  const levels: Level[] = [{ outer: undefined, expression: begin(undefined), isList: true, words: [] }];
+  const levels: Level[] = [
+    { outer: undefined, expression: beginExpression(undefined), isList: true, words: [] },
+  ];
   const values: [SqlToken, Expression][] = [];
   let closed: Level | undefined;
   for (const [at, token] of tokens.entries()) {
@@ -79,11 +81,15 @@ export function listSqlValues(sql: string): (SqlToken & { readonly names: string
     const { expression } = level;
     const text = token.text.toLowerCase();
     if (token.literal !== undefined || /^\$\d/.test(text)) values.push([token, expression]);
-    else if (['(', '[', 'case'].includes(text)) levels.push(enter(level));
+    else if (['(', '[', 'case'].includes(text)) levels.push(enterBrackets(level));
     else if ([')', ']', 'end'].includes(text) && levels.length > 1) closed = levels.pop();
-    else if (text === ',' && level.isList) level.expression = begin(level.outer, level.rest?.shift());
+    else if (text === ',' && level.isList)
+      level.expression = beginExpression(level.outer, level.rest?.shift());
     else if (CLAUSE.test(text)) {
-      level.expression = begin(level.outer, text === 'limit' || text === 'offset' ? text : undefined);
+      level.expression = beginExpression(
+        level.outer,
+        text === 'limit' || text === 'offset' ? text : undefined,
+      );
       level.isList = true;
       level.columns = text === 'values' && tokens[at - 1]?.text === ')' ? closed?.words : undefined;
     } else if (token.word !== undefined) {
@@ -93,18 +99,21 @@ export function listSqlValues(sql: string): (SqlToken & { readonly names: string
       level.words.push(token.word);
     }
   }
-  const all = tokens.flatMap(({ word }) => word ?? []).join(' ');
-  return values.map(([token, own]) => ({ ...token, names: own.hasColumn ? listWords(own).join(' ') : all }));
+  const allWords = tokens.flatMap(({ word }) => word ?? []).join(' ');
+  return values.map(([token, expression]) => ({
+    ...token,
+    names: expression.hasColumn ? listWords(expression).join(' ') : allWords,
+  }));
 }
 
-function begin(outer: Expression | undefined, column?: string): Expression {
+function beginExpression(outer: Expression | undefined, column?: string): Expression {
   return { outer, words: column === undefined ? [] : [column], hasColumn: column !== undefined };
 }
 
-function enter({ expression, columns }: Level): Level {
+function enterBrackets({ expression, columns }: Level): Level {
   if (columns === undefined) return { outer: expression, expression, isList: false, words: [] };
   const [first, ...rest] = columns;
-  return { outer: undefined, expression: begin(undefined, first), isList: true, rest, words: [] };
+  return { outer: undefined, expression: beginExpression(undefined, first), isList: true, rest, words: [] };
 }
 
 function listWords(expression: Expression | undefined): string[] {

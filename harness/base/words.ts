@@ -4,10 +4,16 @@ export function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
+const TIME_UNITS = [
+  [1, 'ns'],
+  [1e3, 'µs'],
+  [1e6, 'ms'],
+  [1e9, 's'],
+] as const;
+
 /** A length of time, in a unit that never rounds it to 0: `40 µs`, `6.2 ms`, `310 ms`, `1.6 s`. */
 export function spanWords(nanos: number): string {
-  const [size, unit] =
-    nanos < 1e3 ? [1, 'ns'] : nanos < 1e6 ? [1e3, 'µs'] : nanos < 1e9 ? [1e6, 'ms'] : [1e9, 's'];
+  const [size, unit] = TIME_UNITS.findLast(([unitNanos]) => nanos >= unitNanos) ?? TIME_UNITS[0];
   const amount = nanos / size;
   return `${Number(amount.toFixed(amount < 10 ? 1 : 0))} ${unit}`;
 }

@@ -4,14 +4,14 @@ export function wrapMethod<Owner extends object>(
   name: string,
   around: (self: Owner, args: unknown[], proceed: () => unknown) => unknown,
 ): () => void {
-  const own = Reflect.getOwnPropertyDescriptor(owner, name);
+  const descriptor = Reflect.getOwnPropertyDescriptor(owner, name);
   Reflect.set(owner, name, function (this: Owner, ...args: unknown[]) {
     // An inherited method may be replaced later, as node:domain does.
-    const original: unknown = own?.value ?? Reflect.get(Object.getPrototypeOf(owner) as object, name);
+    const original: unknown = descriptor?.value ?? Reflect.get(Object.getPrototypeOf(owner) as object, name);
     return around(this, args, () => Reflect.apply(original as () => unknown, this, args));
   });
   return () => {
-    if (own === undefined) Reflect.deleteProperty(owner, name);
-    else Reflect.defineProperty(owner, name, own);
+    if (descriptor === undefined) Reflect.deleteProperty(owner, name);
+    else Reflect.defineProperty(owner, name, descriptor);
   };
 }

@@ -7,7 +7,7 @@ import type { Reading, Reply, Traits } from '../history/external/statement.ts';
 
 /** Characters of a statement that are kept. */
 export const TEXT_MAX = 500;
-/** The same for each of its values. */
+/** Characters that are kept of each value in a statement. */
 export const VALUE_MAX = 60;
 
 export interface Framed {
@@ -20,7 +20,7 @@ export interface Framed {
   readonly database?: string | undefined;
 }
 
-/** A reply for the logic, and for people. */
+/** A reply as data, and as text for reports. */
 export interface Outcome {
   readonly reply: Reply;
   /** In a few words: `UPDATE 1`, `error: deadlock detected`. */
@@ -30,16 +30,16 @@ export interface Outcome {
 export interface Effect {
   /** Whether it acknowledges a change that is now permanent. */
   readonly isCommit: boolean;
-  /** Present if it may acknowledge such a change, but need not. Says why, such as `add_charge()`, without values. */
+  /** Present if it is unknown whether the statement wrote. Names the cause without values, such as `add_charge()`. */
   readonly doubt?: string | undefined;
 }
 
 export interface FramedReply extends Outcome, Effect {
-  /** Of all the data in it, if the caller has asked. */
+  /** The checksum of the reply's data. Present only with `wantsChecksums`. */
   readonly checksum?: number | undefined;
 }
 
-/** The server's catalog (cluster/application.ts). A name that it lacks is in doubt. */
+/** Whether each function in the server's catalog reads or writes. A function that is not listed may do either. */
 export type Effects = ReadonlyMap<string, 'read' | 'write'>;
 
 /** Returns undefined while the server has not been asked, or if it would not say. */
@@ -87,17 +87,17 @@ export function readCommandTraits(text: string): Traits {
  */
 export class ByteFraming implements Framing {
   isInTransaction = false;
-  #isAsking = false;
+  #awaitsReply = false;
 
   sent(bytes: Buffer): Framed[] {
-    if (this.#isAsking) return [];
-    this.#isAsking = true;
+    if (this.#awaitsReply) return [];
+    this.#awaitsReply = true;
     return [{ text: `a request of ${bytes.length} bytes`, reading: UNKNOWN }];
   }
 
   received(bytes: Buffer): FramedReply[] {
-    if (!this.#isAsking) return [];
-    this.#isAsking = false;
+    if (!this.#awaitsReply) return [];
+    this.#awaitsReply = false;
     this.isInTransaction = true;
     return [{ outcome: `${bytes.length} bytes`, reply: OK, isCommit: true }];
   }

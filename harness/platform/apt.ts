@@ -49,9 +49,10 @@ export async function installPackages(
   const update = await runApt('update');
   const refusals: Refusal[] = [];
   for (const wanted of packages) {
-    const trial = await runApt('install', '--simulate', '--no-install-recommends', wanted.name);
+    const simulation = await runApt('install', '--simulate', '--no-install-recommends', wanted.name);
     // Without its lists, apt knows nothing about the package. The installation then reports the failed update.
-    const reason = trial.code !== 0 && update.code !== 0 ? undefined : explainRefusal(wanted, trial.output);
+    const reason =
+      simulation.code !== 0 && update.code !== 0 ? undefined : explainRefusal(wanted, simulation.output);
     if (reason !== undefined) refusals.push({ wanted, reason });
   }
   const accepted = packages.filter((wanted) => !refusals.some((refusal) => refusal.wanted === wanted));

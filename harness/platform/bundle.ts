@@ -52,7 +52,12 @@ export function bundleScript(module: string): Promise<string> {
   return bundle({ entryPoints: [fileURLToPath(module)] });
 }
 
-/** @param packages those of the harness's packages that the code turns out to use */
+/**
+ * The first pass leaves out all of the harness's packages. If the output still imports some, the next pass bundles
+ * them.
+ *
+ * @param packages the packages to bundle in this pass
+ */
 async function bundle(
   entry: Pick<BuildOptions, 'stdin' | 'entryPoints' | 'define'>,
   packages: readonly string[] = [],

@@ -34,10 +34,10 @@ export class Kubectl {
   readonly namespace: string;
   readonly #option: string;
   /**
-   * Present once calls run outside the terminal's process group, where Ctrl-C does not end them. The first calls do
-   * not, because a login may need the terminal.
+   * Set by `detach`. Calls then run outside the terminal's process group, so Ctrl-C does not end them. Earlier calls
+   * stay inside it, because a login may need the terminal.
    */
-  #detached: NodeJS.ProcessEnv | undefined;
+  #detachedEnvironment: NodeJS.ProcessEnv | undefined;
   #starting = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -66,18 +66,18 @@ export class Kubectl {
   /** Throws unless the cluster responds and the user has these rights, such as `list pods` or `get pods/log`. */
   async requireRights([first, ...others]: readonly string[], otherRemedy = ''): Promise<void> {
     // One call goes first, so that the user logs in only once.
-    const lacking = await this.#findMissingRight(first);
-    lacking.push(...(await Promise.all(others.map((right) => this.#findMissingRight(right)))).flat());
-    if (lacking.length > 0)
+    const missing = await this.#findMissingRight(first);
+    missing.push(...(await Promise.all(others.map((right) => this.#findMissingRight(right)))).flat());
+    if (missing.length > 0)
       throw new UsageError(
         `${this.#option}: in the namespace ${this.namespace}, the user of ${this.context} may not ` +
-          `${lacking.join(', ')}. Check the namespace's name, or ask for a role with these permissions${otherRemedy}`,
+          `${missing.join(', ')}. Check the namespace's name, or ask for a role with these permissions${otherRemedy}`,
       );
   }
 
   /** Lets later calls outlive Ctrl-C, so that they can clean up. They get these variables too. */
   detach(variables: NodeJS.ProcessEnv = {}): void {
-    this.#detached = variables;
+    this.#detachedEnvironment = variables;
   }
 
   async #findMissingRight(right: string): Promise<string[]> {
@@ -122,10 +122,11 @@ export class Kubectl {
     signal: AbortSignal,
     use: (child: ChildProcessWithoutNullStreams) => void,
   ): Promise<Omit<Answer, 'stdout'>> {
-    if (++this.#starting > STARTING_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    this.#starting++;
+    if (this.#starting > STARTING_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     const child = spawn('kubectl', [...this.place, ...args], {
-      detached: this.#detached !== undefined,
-      env: { ...process.env, ...this.#detached },
+      detached: this.#detachedEnvironment !== undefined,
+      env: { ...process.env, ...this.#detachedEnvironment },
       windowsHide: true,
     });
     const exit = this.#waitForExit(child);

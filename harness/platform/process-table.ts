@@ -48,7 +48,7 @@ export function listByPs(only?: number): ProcessEntry[] {
   );
   return (text?.match(/\S.*/g) ?? []).map((line) => {
     const [pid, parent, group, state, ...start] = line.split(/\s+/, 9);
-    return entry(Number(pid), [state, parent, group], start.join('_'), (tag) => line.includes(tag));
+    return createEntry(Number(pid), [state, parent, group], start.join('_'), (tag) => line.includes(tag));
   });
 }
 
@@ -76,7 +76,10 @@ export function hasCapability(name: keyof typeof CAPABILITY_BITS): boolean {
   return ((BigInt(`0x${bits}`) >> CAPABILITY_BITS[name]) & 1n) === 1n;
 }
 
-/** The command name may contain spaces and parentheses, so the fields are counted from the last ")". */
+/**
+ * The fields of /proc/<pid>/stat after the command name, which may contain spaces and parentheses. By index: 0 state, 1
+ * parent, 2 group, 6 flags, 11 and 12 CPU time in user and kernel mode, 19 start time.
+ */
 function readStat(pid: number): string[] | undefined {
   const stat = tryReadFile(`/proc/${pid}/stat`);
   return stat === '' ? undefined : stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -88,23 +91,27 @@ function fromProc(pid: number): ProcessEntry | undefined {
   const carries = (tag: string): boolean =>
     attempt(() => readlinkSync(`/proc/${pid}/fd/3`))?.includes(tag) === true ||
     tryReadFile(`/proc/${pid}/environ`).includes(tag);
-  return entry(pid, fields, fields[19], carries);
+  return createEntry(pid, fields, fields[19], carries);
 }
 
-function entry(
+function parseState(letters: string): NodeState {
+  if (/^[ZX]/.test(letters)) return 'down';
+  return /^t/i.test(letters) ? 'paused' : 'running';
+}
+
+function createEntry(
   pid: number,
   [letters, parent, group]: readonly string[],
   start: string,
   carries: ProcessEntry['carries'],
 ): ProcessEntry {
-  const state = /^[ZX]/.test(letters) ? 'down' : /^t/i.test(letters) ? 'paused' : 'running';
   return {
     pid,
     parent: Number(parent),
     group: Number(group),
     start,
     mark: `${pid}@${start}`,
-    state,
+    state: parseState(letters),
     isHeldByTracer: letters.startsWith('t'),
     carries,
   };

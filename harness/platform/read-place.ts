@@ -26,12 +26,14 @@ export function placeAt(
   const lines = readLines(file, startedMs)
     .slice(firstLine - 1, line + around.after)
     .map((text) => (text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text));
+  const hasReadableName = name !== '' && !name.includes('<');
+  const hasLine = firstLine + lines.length > line;
   return {
     file: fromHere(file),
     line,
     ...(column > 0 && { column }),
-    ...(name !== '' && !name.includes('<') && { function: name.replace(/^Object\./, '').slice(0, LINE_MAX) }),
-    ...(firstLine + lines.length > line && { source: { firstLine, lines } }),
+    ...(hasReadableName && { function: name.replace(/^Object\./, '').slice(0, LINE_MAX) }),
+    ...(hasLine && { source: { firstLine, lines } }),
   };
 }
 

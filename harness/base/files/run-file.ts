@@ -12,12 +12,12 @@ export function writeRunFile(directory: string, name: string, text: string): voi
 /** Writes a file whole or not at all. Throws a HarnessError with a remedy if the disk is full. */
 export function writeWholeFile(directory: string, name: string, text: string): void {
   const path = join(directory, name);
-  const aside = join(dirname(path), `.${basename(path)}.${process.pid}`);
+  const temporary = join(dirname(path), `.${basename(path)}.${process.pid}`);
   try {
-    writeFileSync(aside, text);
-    renameSync(aside, path);
+    writeFileSync(temporary, text);
+    renameSync(temporary, path);
   } catch (error) {
-    if (existsSync(aside)) rmSync(aside);
+    if (existsSync(temporary)) rmSync(temporary);
     throw noRoom('write', path, error);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Files that only save time. They lie in the compile cache of Node.js, so its settings apply to them too. Everything
- * works without them, as on a disk that is full or read-only.
+ * A disk cache for compiled and bundled code. It is inside the compile cache of Node.js, and follows its settings.
+ * Errors are ignored, so a full or read-only disk only costs time.
  */
 
 // An `import` would load all that these modules offer, which takes several milliseconds.
@@ -11,12 +11,12 @@ const built = new Map<string, Buffer>();
 
 /** Undefined if there is no such file, or `parse` throws. */
 export function readCached<T>(name: string, parse: (bytes: Buffer) => T): T | undefined {
-  return ifPossible(name, (file) => parse(readFileSync(file)));
+  return tryWithCacheFile(name, (file) => parse(readFileSync(file)));
 }
 
 /** Other processes see the whole file or none. Other users cannot read it, because it may hold a user's code. */
 export function writeCached(name: string, content: string | Buffer): void {
-  ifPossible(name, (file) => {
+  tryWithCacheFile(name, (file) => {
     writeFileSync(`${file}.${process.pid}`, content, { flag: 'wx', flush: true, mode: 0o600 });
     renameSync(`${file}.${process.pid}`, file);
   });
@@ -26,7 +26,10 @@ export function writeCached(name: string, content: string | Buffer): void {
 export function buildOnce(inputs: unknown, build: () => Buffer): Buffer {
   const name = `built-${digest(inputs)}`;
   let bytes = built.get(name) ?? readCached(name, (cached) => cached);
-  if (bytes === undefined) writeCached(name, (bytes = build()));
+  if (bytes === undefined) {
+    bytes = build();
+    writeCached(name, bytes);
+  }
   built.set(name, bytes);
   return bytes;
 }
@@ -62,7 +65,7 @@ function digest(value: unknown): string {
   return process.getBuiltinModule('node:crypto').hash('sha1', JSON.stringify(value));
 }
 
-function ifPossible<T>(name: string, use: (file: string) => T): T | undefined {
+function tryWithCacheFile<T>(name: string, use: (file: string) => T): T | undefined {
   const directory = getCompileCacheDir();
   try {
     return directory === undefined ? undefined : use(`${directory}/splitbrain-${name}`);

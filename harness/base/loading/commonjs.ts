@@ -28,8 +28,8 @@ const IMPORT = /^(?:var \S+ = (?:__toESM\d*\()?|__reExport\d*\(\S+ )require\("/;
 
 /** Undefined for a file that the compiler leaves alone or keeps as an ES module, and for one with a syntax error. */
 export function compileLike(compiler: Compiler, file: string): string | undefined {
-  if (!/\.c?ts$|\.jsx?$|\.tsx$/.test(file) || (isDeclaredEsm(file) && !file.endsWith('.cts')))
-    return undefined;
+  const staysEsm = isDeclaredEsm(file) && !file.endsWith('.cts');
+  if (staysEsm || !/\.c?ts$|\.jsx?$|\.tsx$/.test(file)) return undefined;
   const text = readFileSync(file, 'utf8');
   if (!TYPESCRIPT.test(file) && (compiler === 'tsc' || !ESM_SYNTAX.test(text))) return undefined;
   // A top-level await fails here too. It then runs as an ES module, although the real command would refuse it.
@@ -53,7 +53,7 @@ export function compileLike(compiler: Compiler, file: string): string | undefine
     : source.replaceAll(NAMESPACE_IMPORT, (helper) => ' '.repeat(helper.length));
 }
 
-/** That is so from TypeScript 6 on. */
+/** `esModuleInterop` is on by default from TypeScript 6 on. */
 function hasInteropByDefault(file: string): boolean {
   const manifest = attempt(() => createRequire(file)('typescript/package.json') as { version: string });
   return Number(manifest?.version.split('.')[0]) >= 6;
@@ -78,6 +78,7 @@ function restoreImportOrder(source: string): string {
   );
   const encoded = source.slice(source.lastIndexOf('base64,') + 'base64,'.length);
   const map = new SourceMap(JSON.parse(Buffer.from(encoded, 'base64').toString()) as SourceMapPayload);
+  // For each top-level statement: its first and last line in the output, and its line in the user's file.
   const statements = (program?.body ?? []).flatMap(({ loc }) => {
     if (!loc) return [];
     const entry = map.findEntry(loc.start.line - 1, loc.start.column);

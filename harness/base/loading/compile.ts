@@ -62,9 +62,13 @@ export function compileAsModule(file: string, text: string): string {
 }
 
 /** For a command that compiles to CommonJS. Unlike in an ES module, `module` is real there. */
-export function compileAsCommonJs(file: string, text: string, extra: Esbuild.TransformOptions = {}): string {
+export function compileAsCommonJs(
+  file: string,
+  text: string,
+  overrides: Esbuild.TransformOptions = {},
+): string {
   const { define: { module: _module, ...define } = {} } = compileOptions(file);
-  return compile(file, text, { ...extra, define, keepNames: true, format: 'cjs' }).source;
+  return compile(file, text, { ...overrides, define, keepNames: true, format: 'cjs' }).source;
 }
 
 /** Lets each file in a bundle keep its own `__dirname`, `import.meta.url` and decorators' metadata. */
@@ -92,8 +96,8 @@ export const keepLocations: Esbuild.Plugin = {
   },
 };
 
-function compile(file: string, text: string, extra: Esbuild.TransformOptions): Compiled {
-  const options = { ...compileOptions(file), ...extra };
+function compile(file: string, text: string, overrides: Esbuild.TransformOptions): Compiled {
+  const options = { ...compileOptions(file), ...overrides };
   const compiled = compileInOwnFormat(file, text, options);
   const { metadataProject } = readTsconfig(file);
   if (metadataProject === undefined || !DECORATED.test(compiled.source)) return compiled;
@@ -153,8 +157,8 @@ function transform(file: string, text: string, options: Esbuild.TransformOptions
 }
 
 /**
- * An instance of esbuild keeps a child process, which Ctrl-C ends for good. An interrupted run still needs the shared
- * instance to write its report.
+ * Loads a second instance of esbuild. An instance keeps a child process, and is unusable once Ctrl-C has killed that
+ * process. The shared instance must stay unused until then, because an interrupted run needs it to write its report.
  */
 function loadPrivateEsbuild(): typeof Esbuild {
   const path = load.resolve('esbuild');

@@ -69,7 +69,8 @@ export function compileWithMetadata(file: string, text: string, project: Project
   const name = `metadata-${hash('sha1', JSON.stringify([compiler, project, OUTPUT_OPTIONS]))}`;
   let build = builds.get(name) ?? readCurrentBuild(name);
   if (build?.outputs[file] === undefined || build.inputs[file] !== hash('sha1', text)) {
-    // The project need not include a file that is loaded. Without the earlier ones, two such files would take turns.
+    // A loaded file may be outside the project. Earlier files stay in the build, or two such files would evict each
+    // other.
     const earlier = Object.keys(build?.outputs ?? {}).filter((path) => existsSync(path));
     build = runCompiler(compiler, project, file, earlier);
     writeCached(name, JSON.stringify(build));
@@ -105,19 +106,24 @@ function digestFile(path: string): string {
   return hash('sha1', tryReadFile(path));
 }
 
-function runCompiler(compiler: Compiler, project: Project, file: string, more: readonly string[]): Build {
+function runCompiler(
+  compiler: Compiler,
+  project: Project,
+  file: string,
+  earlierFiles: readonly string[],
+): Build {
   const outDir = mkdtempSync(join(tmpdir(), 'splitbrain-tsc-'));
   try {
     const config = join(outDir, 'tsconfig.json');
     const compilerOptions = { ...OUTPUT_OPTIONS, ...chooseModuleOptions(compiler), outDir };
     const { path, include, exclude } = project;
-    const files = [...new Set([file, ...more, ...project.files])];
+    const files = [...new Set([file, ...earlierFiles, ...project.files])];
     writeFileSync(config, JSON.stringify({ extends: path, compilerOptions, files, include, exclude }));
     const args = [compiler.script, '--project', config, '--listFiles', '--pretty', 'false'];
     // Its exit code does not matter: as everywhere else, errors in types do not keep a file from running.
-    const ended = spawnSync(process.execPath, args, { encoding: 'utf8', maxBuffer: Infinity });
-    const said = ended.error?.message ?? ended.stdout + ended.stderr;
-    const lines = said.split(/\r?\n/);
+    const result = spawnSync(process.execPath, args, { encoding: 'utf8', maxBuffer: Infinity });
+    const output = result.error?.message ?? result.stdout + result.stderr;
+    const lines = output.split(/\r?\n/);
     const listed = lines.filter((line) => line.startsWith('/') && existsSync(line));
     const outputs = Object.fromEntries(listed.map((source) => [source, readOutput(source, outDir)]));
     if (outputs[file] === undefined)
@@ -129,7 +135,7 @@ function runCompiler(compiler: Compiler, project: Project, file: string, more: r
             .join(' '),
       );
     const inputs = listed.filter((source) => !isOfPackage({ file: source }) || outputs[source] !== undefined);
-    // The compiler may have missed what was saved while it ran.
+    // A file that was saved while the compiler ran gets an empty digest, so that the next load compiles it again.
     const begunMs = statSync(config).ctimeMs;
     const digest = (source: string): string => (statSync(source).ctimeMs > begunMs ? '' : digestFile(source));
     return { inputs: Object.fromEntries(inputs.map((source) => [source, digest(source)])), outputs };
@@ -169,13 +175,11 @@ function hoistClasses(code: string): string {
   return statements.reduceRight((text, statement) => {
     const node = statement.type === 'ExportNamedDeclaration' ? statement.declaration : statement;
     if (!node) return text;
-    const [before, own, after] = [
-      text.slice(0, node.start),
-      text.slice(node.start, node.end),
-      text.slice(node.end),
-    ];
-    if (node.type === 'ClassDeclaration') return `${before}var ${node.id.name} = ${own};${after}`;
+    const before = text.slice(0, node.start);
+    const declaration = text.slice(node.start, node.end);
+    const after = text.slice(node.end);
+    if (node.type === 'ClassDeclaration') return `${before}var ${node.id.name} = ${declaration};${after}`;
     // tsc writes a class that has a decorator of its own as `let Name = class`.
-    return node.type === 'VariableDeclaration' ? before + own.replace(/^let/, 'var') + after : text;
+    return node.type === 'VariableDeclaration' ? before + declaration.replace(/^let/, 'var') + after : text;
   }, code);
 }

@@ -62,6 +62,7 @@ export function createFacade(request: Import, found: ResolveFnOutput, compile: C
     ].join('\n');
   }
   if (!TYPESCRIPT.test(request.importer)) return undefined;
+  // A name that is imported and exported again, but that its module does not export, must be a type.
   const types = bindings.filter(
     ({ from: name, to }) => exportedVariables.has(to) && !mayExport(file, name, compile),
   );
@@ -73,6 +74,7 @@ export function createFacade(request: Import, found: ResolveFnOutput, compile: C
   ].join('\n');
 }
 
+/** False only if the file certainly does not export the name, also not through `export *`. */
 function mayExport(file: string, name: string, compile: Compile, seen = new Set<string>()): boolean {
   if (seen.has(file)) return false;
   seen.add(file);
@@ -89,11 +91,10 @@ function readLinks(code: Compiled): Links {
     const { source } = code;
     const imports = new Map<string, Binding[]>();
     for (const match of source.matchAll(IMPORT)) {
-      const [first = '', namespace = '', list = '']: (string | undefined)[] = match.slice(1);
-      getOrInsert(imports, JSON.parse(match[4]) as string, () => []).push(
-        ...(first === '' ? [] : [{ from: 'default', to: first }]),
-        ...(namespace === '' ? parseBindings(list) : findMembers(source, namespace)),
-      );
+      const [defaultName, namespace, list = ''] = match.slice(1) as (string | undefined)[];
+      const bindings = getOrInsert(imports, JSON.parse(match[4]) as string, () => []);
+      if (defaultName !== undefined) bindings.push({ from: 'default', to: defaultName });
+      bindings.push(...(namespace === undefined ? parseBindings(list) : findMembers(source, namespace)));
     }
     const exported = [...source.matchAll(/^export \{([^}]*)\};$/gm)].flatMap(([, list]) =>
       parseBindings(list),

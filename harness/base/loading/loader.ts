@@ -36,9 +36,9 @@ const PROLOGUE = /^(?:#!.*\n)?(?:\n?"use \w+";)*/;
 /** The users' modules by URL. A module that Node.js runs as it is has no code here. */
 const modules = new Map<string, Compiled | undefined>();
 /** The code that Node.js got from the hook. It lacks the modules that a test runner had loaded before. */
-const loaded = new Map<string, string>();
+const servedSources = new Map<string, string>();
 /** CommonJS modules with parameters, by URL. */
-const instances = new Map<string, Exports>();
+const parameterizedModules = new Map<string, Exports>();
 let isRegistered = false;
 /** Node.js runs an ES module once for each URL, so this number becomes a part of the URLs of users' modules. */
 let generation = 0;
@@ -53,7 +53,9 @@ export async function importUserModule(url: string): Promise<Exports> {
   // Node.js runs a CommonJS file only once, whatever the query of its URL.
   if (readParam(url) !== undefined && isCommonJs(url)) {
     const { cache } = createRequire(import.meta.url);
-    return getOrInsert(instances, url, () => requireWithParameters(url, cache, () => requireUserModule(url)));
+    return getOrInsert(parameterizedModules, url, () =>
+      requireWithParameters(url, cache, () => requireUserModule(url)),
+    );
   }
   // An import cannot be aborted, and has nothing to clean up.
   const exports = await guardExit<unknown>((refused) => Promise.race([once(refused, 'abort'), import(url)]));
@@ -61,7 +63,10 @@ export async function importUserModule(url: string): Promise<Exports> {
 }
 
 function isCommonJs(url: string): boolean {
-  return instances.has(url) || (modules.get(url) ?? compileModule(fileURLToPath(url)))?.format !== 'module';
+  return (
+    parameterizedModules.has(url) ||
+    (modules.get(url) ?? compileModule(fileURLToPath(url)))?.format !== 'module'
+  );
 }
 
 /** Loads a user's module synchronously, which works if it has no top-level await. Throws like `require`. */
@@ -86,17 +91,17 @@ export function canReloadUserModules(): boolean {
 export function forgetUserModules(): void {
   generation++;
   modules.clear();
-  loaded.clear();
+  servedSources.clear();
 }
 
 /** The code that V8 runs for a module, if that differs from its file. */
 export function getCompiledSource(url: string): string | undefined {
-  return loaded.get(url);
+  return servedSources.get(url);
 }
 
 /** For a script that another loader gives to V8. */
 export function setCompiledSource(url: string, source: string): void {
-  loaded.set(url, source);
+  servedSources.set(url, source);
 }
 
 /** Explains why a module could not be loaded, with file and line. */
@@ -104,10 +109,9 @@ export function whyNotLoaded(error: unknown): string {
   const message = describeThrown(error);
   const name = / does not provide an export named '(\w+)'/.exec(message)?.[1];
   const place = error instanceof Error ? userPlaceIn(error.stack ?? '') : undefined;
-  const hint =
-    name === 'default'
-      ? 'import its exports by name, or write "import * as"'
-      : name && `if it is a type, write "type ${name}" in the import`;
+  let hint: string | undefined;
+  if (name === 'default') hint = 'import its exports by name, or write "import * as"';
+  else if (name !== undefined) hint = `if it is a type, write "type ${name}" in the import`;
   return [message, hint, place && readTsconfig(place.file).problem].filter(Boolean).join('; ');
 }
 
@@ -132,7 +136,7 @@ export function registerLoader(): void {
       if (code === undefined) return next(url, context);
       module.setSourceMapsSupport(true, module.getSourceMapsSupport());
       const source = code.format === 'commonjs' && isImport(context) ? useRealRequire(code) : code.source;
-      loaded.set(url, source);
+      servedSources.set(url, source);
       return { format: code.format, source, shortCircuit: true };
     },
   });
@@ -185,12 +189,13 @@ export function compileUserModule(url: string): Compiled | undefined {
   return modules.get(url);
 }
 
+/** Compiles a user's module. After `forgetUserModules`, it also gives the module a new URL, so that it runs again. */
 function compileInGeneration(found: ResolveFnOutput, context: ResolveHookContext): ResolveFnOutput {
   const code = compileUserModule(found.url);
   if (!modules.has(found.url)) return found;
-  const followsUrl = code?.format === 'module' && isImport(context);
-  isReloadable &&= followsUrl;
-  if (generation === 0 || !followsUrl) return found;
+  const isCachedByUrl = code?.format === 'module' && isImport(context);
+  isReloadable &&= isCachedByUrl;
+  if (generation === 0 || !isCachedByUrl) return found;
   const url = `${found.url}#${generation}`;
   modules.set(url, code);
   return { ...found, url };

@@ -26,8 +26,9 @@ export function shortenOwnImports(): void {
   module.registerHooks({
     resolve(specifier, context, next) {
       const { parentURL = '' } = context;
-      const isKnown = specifier.startsWith('.') && (isOwn(parentURL) || isOfZod(parentURL));
-      const url = isKnown ? new URL(specifier, parentURL).href : '';
+      const isInternal = specifier.startsWith('.') && (isOwn(parentURL) || isOfZod(parentURL));
+      if (!isInternal) return next(specifier, context);
+      const url = new URL(specifier, parentURL).href;
       if (isOfZod(url)) return { url, format: 'module', shortCircuit: true };
       return isOwn(url) ? { url, format: FORMAT, shortCircuit: true } : next(specifier, context);
     },

@@ -18,15 +18,15 @@ declare const SPLITBRAIN_PARAM: string | undefined;
 
 const ASSIGNMENT = /^([A-Za-z_][\w-]*)=(.*)$/s;
 const SEPARATOR = /,(?=[A-Za-z_][\w-]*=)/;
-/** Releases have accepted all other names, so their targets must still load. Reports hide such a value. */
-const NEVER_ACCEPTED = /passw(or)?d|secret|token(?!s)|api[-_]?key/i;
+/** Narrower than `isSecret`, because existing targets use the other names. Reports hide the values of those. */
+const FORBIDDEN_NAME = /passw(or)?d|secret|token(?!s)|api[-_]?key/i;
 
 /** The declared names, by the key of a module's instance. */
 const declared = new Map<string, readonly string[]>();
 /** The keys of the targets that are being loaded. */
 const loading: string[] = [];
 /** The CommonJS module that is running its top level. The stack has only its path. */
-let required: string | undefined;
+let requiredUrl: string | undefined;
 
 /**
  * Declares the parameters of a target with their defaults, and returns their values, which `--param name=value` can
@@ -47,10 +47,11 @@ export function parameters<Defaults extends Readonly<Record<string, Value>>>(
       : boolean;
 } {
   const script = findCallingScript(parameters);
-  const url = required !== undefined && realPath(required) === pathOf(script) ? required : script;
-  const key = keyOf(url);
-  // A query marks a target with values, or a module of a simulated node.
-  if (loading.length > 0 && !loading.includes(key) && !URL.parse(url)?.search)
+  const url = requiredUrl !== undefined && realPath(requiredUrl) === pathOf(script) ? requiredUrl : script;
+  const key = instanceKey(url);
+  // A URL with a query is an instance of its own: a target with values, or a module of a simulated node.
+  const isOwnInstance = Boolean(URL.parse(url)?.search);
+  if (loading.length > 0 && !loading.includes(key) && !isOwnInstance)
     throw new UsageError(
       `${pathOf(script)} calls parameters(), but another file has imported it, so it would keep its first values. ` +
         "Call parameters() in the target's own file, and pass the values to other files as arguments",
@@ -68,8 +69,8 @@ export function parameters<Defaults extends Readonly<Record<string, Value>>>(
 function checkDeclaration(name: string, value: unknown): void {
   if (ASSIGNMENT.exec(`${name}=`)?.[1] !== name)
     throw new UsageError(`parameters: "${name}": expected a name of letters, digits, "_" and "-"`);
-  // The command line can replace a text with any other.
-  if (NEVER_ACCEPTED.test(name) && isSecret(name, typeof value === 'string' ? 'any' : String(value)))
+  // For a string, the default does not matter, because `--param` can replace it with a secret.
+  if (FORBIDDEN_NAME.test(name) && isSecret(name, typeof value === 'string' ? 'any' : String(value)))
     throw new UsageError(
       `parameters: "${name}" looks like a secret, and parameters are stored in reports; use an environment variable`,
     );
@@ -77,11 +78,12 @@ function checkDeclaration(name: string, value: unknown): void {
     throw new UsageError(`parameters: ${name}: expected a string, a number or a boolean as the default`);
 }
 
-function convert(name: string, text: string, like: Value): Value {
-  if (typeof like === 'string') return text;
-  if (typeof like === 'boolean' && (text === 'true' || text === 'false')) return text === 'true';
-  if (typeof like === 'number' && text.trim() !== '' && Number.isFinite(Number(text))) return Number(text);
-  const expected = typeof like === 'number' ? 'a number' : 'true or false';
+function convert(name: string, text: string, defaultValue: Value): Value {
+  if (typeof defaultValue === 'string') return text;
+  if (typeof defaultValue === 'boolean' && (text === 'true' || text === 'false')) return text === 'true';
+  if (typeof defaultValue === 'number' && text.trim() !== '' && Number.isFinite(Number(text)))
+    return Number(text);
+  const expected = typeof defaultValue === 'number' ? 'a number' : 'true or false';
   throw new ParamError(`--param: ${name}: expected ${expected}, got "${text}"`);
 }
 
@@ -113,7 +115,7 @@ export function readParam(url: string): string | undefined {
 /** Loads a target's module, and throws a UsageError if its URL has a value for a name that it does not declare. */
 export async function loadWithParameters<T>(url: string, load: () => Promise<T>): Promise<T> {
   const given = parseParam(readParam(url));
-  const key = keyOf(url);
+  const key = instanceKey(url);
   loading.push(key);
   const module = await load().finally(() => loading.splice(loading.indexOf(key), 1));
   const names = declared.get(key) ?? [];
@@ -131,17 +133,17 @@ export function requireWithParameters<T>(url: string, cache: NodeJS.Dict<unknown
   const file = realPath(url);
   const cached = cache[file];
   Reflect.deleteProperty(cache, file);
-  required = url;
+  requiredUrl = url;
   try {
     return load();
   } finally {
-    required = undefined;
+    requiredUrl = undefined;
     if (cached === undefined) Reflect.deleteProperty(cache, file);
     else cache[file] = cached;
   }
 }
 
-function keyOf(url: string): string {
+function instanceKey(url: string): string {
   return JSON.stringify([realPath(url), readParam(url)]);
 }
 

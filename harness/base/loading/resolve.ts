@@ -14,7 +14,8 @@ const EXTENSIONS = ['.tsx', '.ts', '.jsx', '.js', '.json'];
 export function resolveSource(specifier: string, importer: string): string | undefined {
   if (/^\.\.?(\/|$)/.test(specifier) || isAbsolute(specifier)) {
     const path = resolve(dirname(importer), specifier);
-    return /(^|\/)\.{0,2}$/.test(specifier) ? findIndex(path) : findSource(path);
+    const namesDirectory = /(^|\/)\.{0,2}$/.test(specifier);
+    return namesDirectory ? findIndex(path) : findSource(path);
   }
   return readTsconfig(importer).matchPaths?.(specifier).map(findSource).find(Boolean);
 }
@@ -34,6 +35,7 @@ function findIndex(directory: string): string | undefined {
   const manifest = join(directory, 'package.json');
   const { main } = (tryParseJson(tryReadFile(manifest).trim()) ?? {}) as { main?: unknown };
   const entry = typeof main === 'string' ? resolve(directory, main) : '';
+  // A `main` that names the directory itself, or a parent, would recurse for ever.
   const found = entry.length > directory.length ? findSource(entry) : undefined;
   return found ?? EXTENSIONS.map((extension) => join(directory, `index${extension}`)).find(isFile);
 }

@@ -15,8 +15,10 @@ export function readModules(entries: readonly string[]): string[] {
     if (!SOURCE.test(file) || (isSplitbrainFile(file) && file !== entries[0])) continue;
     const text = tryReadFile(file);
     texts.push(text);
-    for (const [, specifier] of text.matchAll(IMPORT))
-      files.add(attempt(() => resolveSource(specifier, file)) ?? '');
+    for (const [, specifier] of text.matchAll(IMPORT)) {
+      const imported = attempt(() => resolveSource(specifier, file));
+      if (imported !== undefined) files.add(imported);
+    }
   }
   return texts;
 }

@@ -27,7 +27,7 @@ export function listFields<Type>() {
  */
 export function checkFields(value: unknown, known: readonly string[], place: string): void {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return;
-  // An instance of a class keeps its state in fields.
+  // An instance of a class keeps its private state in fields, so it gets no warning.
   const isInstance = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) !== null;
   for (const name of Object.keys(value)) {
     if (known.includes(name) || name.startsWith('_')) continue;

@@ -47,7 +47,9 @@ function hideStrings<T>(data: T, hide: (text: string) => string, hidesFields = f
   return (revision === readRevision() ? hidden : mapScalars(data, '', change, hideFieldName)) as T;
 }
 
-/** A map may have tokens as its keys. A name of mere letters may be a field of one of splitbrain's formats. */
+/**
+ * Hides tokens that are keys of a map. Names of letters only are kept, because they may be fields of a stored format.
+ */
 function hideFieldName(field: string): string {
   return /^[a-zA-Z]*$/.test(field) ? field : hideValues(field);
 }
@@ -62,7 +64,7 @@ function hideStoredText(text: string): string {
   return hideValues(text);
 }
 
-/** For the harness's own data. Its fields say nothing: a count may stand under a name such as `resetPassword`. */
+/** For the harness's own data. Field names are ignored, because a name such as `resetPassword` may label a count. */
 export function hideInTexts<T>(data: T): T {
   return hideStrings(data, hideText);
 }

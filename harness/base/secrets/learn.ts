@@ -32,7 +32,7 @@ const knownHeaders = new Set<string>();
 export function learnNamed(value: string, name: string, label?: string): void {
   if (!holdsSecret(name) || !isSecret(name, value) || PROSE_OR_CODE.test(value) || value.endsWith('…'))
     return;
-  // Such as `token: 'invalid_signature'`.
+  // Plain words under a name such as `token` are a status, as in `token: 'invalid_signature'`.
   if (isWords(value) && !namesPassword(name)) return;
   addSecret(value, name, label);
 }
@@ -48,7 +48,7 @@ export function listNamedSecrets(text: string): (readonly [name: string, value: 
   const add = (found: string, name: string): string => {
     // A pattern may have taken the punctuation after the value.
     const value = found.replace(/[,.)\]}]+$/, '');
-    for (const form of [...decode(value), value]) secrets.push([name, form]);
+    for (const form of [...listDecodedForms(value), value]) secrets.push([name, form]);
     return found;
   };
   hidePasswords(text, add);
@@ -61,7 +61,7 @@ export function listQueryKeys(text: string): string[] {
 }
 
 /** What the value is if it was escaped for a URL or for JSON, or the password if it is a Basic login. */
-function decode(value: string): string[] {
+function listDecodedForms(value: string): string[] {
   const inUrl = value.includes('%') ? attempt(() => decodeURIComponent(value)) : undefined;
   const inJson = value.includes('\\') ? (tryParseJson(`"${value}"`) as string | undefined) : undefined;
   const password = /^[A-Za-z\d+/]{8,}={0,2}$/.test(value)
@@ -104,5 +104,5 @@ export function learnFromHeader(name: string, value: string): void {
 
 /** Learns a value that is known to be a token or a cookie, whatever it looks like. */
 export function learnCredential(value: string): void {
-  for (const decoded of [...decode(value), value]) addSecret(decoded, '');
+  for (const decoded of [...listDecodedForms(value), value]) addSecret(decoded, '');
 }

@@ -30,14 +30,16 @@ import {
 import { learnEnvFiles, learnVariables } from './variables.ts';
 
 /** The label of a variable of the shell. Other labels have a dot, or are a digest. */
-const VARIABLE = /^(?![a-z]{10}$)\w+$/;
+const VARIABLE_LABEL = /^(?![a-z]{10}$)\w+$/;
 
+/** The labels of the secrets that are learned only when the cluster's programs start. */
 const KNOWN_AT_START = /^(?:env|args|files|secrets|login)\./;
 /** The most values that a user must supply for a replay. */
 const CONSTANTS_MAX = 5;
 const TOKEN_LENGTH_MIN = 16;
 
-const firstSent = new Set<Secret>();
+/** The values that `guessOrigin` has taken for constants, although the user's code does not contain them. */
+const presumedConstants = new Set<Secret>();
 
 /** An entry of a history, or an operation of a repro, which has no type. */
 interface Entry {
@@ -61,6 +63,7 @@ export function noteOperation({ type = 'invoke', value, key }: Entry, options: N
   if (!hasText(value) && !hasText(key)) return false;
   learnFromData(value);
   let hasSecret = false;
+  // `replaceKnown` serves as a search here: its callback returns false, so nothing is replaced.
   const note = (secret: Secret): false => {
     hasSecret = true;
     if (secret.label === undefined) noteOrigin(secret, type === 'invoke', options);
@@ -79,6 +82,7 @@ function hasText(value: unknown): boolean {
 
 function noteOrigin(secret: Secret, isInvocation: boolean, options: NoteOptions): void {
   const { isSimulated = false, isFinal = false, isListed = false } = options;
+  // The final pass sees the entries in order, so it overrides an origin that was guessed during the run.
   const isFirst = secret.origin === undefined || (isFinal && secret.isSettled !== true);
   if (isFinal || isListed) secret.isSettled = true;
   if (!isInvocation) {
@@ -90,15 +94,20 @@ function noteOrigin(secret: Secret, isInvocation: boolean, options: NoteOptions)
   } else if (isSimulated && secret.origin === 'system') setOrigin(secret, 'workload');
 }
 
-/** Nothing shows whether a workload has made a value up. But it has few constants, and makes up many values. */
+/**
+ * Guesses whether a value that an invocation sends is a constant or was generated. A workload has few constants and
+ * generates many values. So values count as constants until there are more than `CONSTANTS_MAX`, and then all of them
+ * count as generated.
+ */
 function guessOrigin(secret: Secret): Secret['origin'] {
   // Workloads label their clients and attempts with tokens such as `client-1`.
   if (!namesPassword(secret.name) && !resemblesApiKey(secret.value) && secret.value.length < TOKEN_LENGTH_MIN)
     return 'workload';
   if (readCode().texts.some((text) => text.includes(secret.value))) return 'constant';
-  if (firstSent.size > CONSTANTS_MAX) return 'workload';
-  if (firstSent.add(secret).size <= CONSTANTS_MAX) return 'constant';
-  for (const earlier of firstSent) setOrigin(earlier, 'workload');
+  if (presumedConstants.size > CONSTANTS_MAX) return 'workload';
+  presumedConstants.add(secret);
+  if (presumedConstants.size <= CONSTANTS_MAX) return 'constant';
+  for (const earlier of presumedConstants) setOrigin(earlier, 'workload');
   return 'workload';
 }
 
@@ -107,7 +116,7 @@ function findLabel(value: string): string | undefined {
   return variables.get(value) ?? literals.get(value);
 }
 
-interface Code {
+interface UserCode {
   readonly texts: readonly string[];
   /** The labels of the values that the code has beside a secret's name. */
   readonly literals: ReadonlyMap<string, string>;
@@ -115,10 +124,10 @@ interface Code {
   readonly variables: ReadonlyMap<string | undefined, string>;
 }
 
-let code: Code | undefined;
+let code: UserCode | undefined;
 
 /** Reads the user's modules that this process has loaded. */
-function readCode(): Code {
+function readCode(): UserCode {
   const files = listUserFiles();
   if (code?.texts.length === files.size) return code;
   const texts = [...files].map((file) => attempt(() => readFileSync(file, 'utf8')) ?? '');
@@ -150,9 +159,9 @@ export function restoreSecrets<T>(data: T, hasStarted = true): T {
     text.replaceAll(PLACEHOLDER, (placeholder, encoding: string | undefined, label: string) => {
       if (!hasStarted && KNOWN_AT_START.test(label)) return placeholder;
       const value = findValue(label);
-      if (value === undefined)
-        missing.set(nameVariable(label), field === '' ? placeholder : `${field}: ${placeholder}`);
-      return value === undefined ? placeholder : (encode(value, encoding ?? '') ?? value);
+      if (value !== undefined) return encode(value, encoding ?? '') ?? value;
+      missing.set(nameVariable(label), field === '' ? placeholder : `${field}: ${placeholder}`);
+      return placeholder;
     });
   const restored = mapScalars(
     data,
@@ -171,11 +180,11 @@ function findValue(label: string): string | undefined {
   const given = process.env[nameVariable(label)];
   if (given === undefined || given === '') {
     learnEnvFiles(process.cwd());
-    const literal = [...readCode().literals].find(([, own]) => own === label)?.[0];
+    const literal = [...readCode().literals].find(([, literalLabel]) => literalLabel === label)?.[0];
     return literal ?? findByLabel(label);
   }
   // The secret may be only a part of the variable, as the password of a URL is.
-  if (VARIABLE.test(label)) {
+  if (VARIABLE_LABEL.test(label)) {
     learnVariables({ [label]: given });
     return findByLabel(label) ?? given;
   }
@@ -185,5 +194,7 @@ function findValue(label: string): string | undefined {
 }
 
 function nameVariable(label: string): string {
-  return VARIABLE.test(label) ? label : `SPLITBRAIN_SECRET_${label.replaceAll(/\W/g, '_').toUpperCase()}`;
+  return VARIABLE_LABEL.test(label)
+    ? label
+    : `SPLITBRAIN_SECRET_${label.replaceAll(/\W/g, '_').toUpperCase()}`;
 }

@@ -39,7 +39,7 @@ const NO_WORD = /^[^a-zA-Z]*(?:T[\d:.+-]+Z?)?$/;
 const RANDOM_WORD = /(?=[a-zA-Z]*\d)(?=\d*[a-zA-Z])[a-zA-Z\d]{10}/;
 /** Limits the memory of a long search. Beyond it, the older half of the values without a label is forgotten. */
 const SECRETS_MAX = 200_000;
-/** For each character. The hash has room for the last `LENGTH_MIN` of them. */
+/** The bits that each character adds to the rolling hash, which covers the last `LENGTH_MIN` characters. */
 const HASH_BITS = 3;
 const HASH_MASK = (1 << (LENGTH_MIN * HASH_BITS)) - 1;
 /** A target may make up a password for each start. */
@@ -52,7 +52,7 @@ const loadCrypto = (): typeof Crypto => process.getBuiltinModule('node:crypto');
 
 const escapeJson = (text: string): string => JSON.stringify(text).slice(1, -1);
 
-/** The characters that are the same whatever surrounds the text, if it begins so far into a group of three bytes. */
+/** The base64 characters that depend on this text alone, when it starts `offset` bytes into a group of three. */
 function encodeBase64(text: string, offset: number): string {
   const bytes = Buffer.from(' '.repeat(offset) + text);
   return bytes.toString('base64').slice(Math.ceil((offset * 4) / 3), Math.floor((bytes.length * 4) / 3));
@@ -71,13 +71,13 @@ const ENCODINGS: Readonly<Record<string, ((text: string) => string) | undefined>
 
 const secrets = new Map<string, Secret>();
 const byLabel = new Map<string, Secret>();
-/** A command reads its own runs back, as when it shrinks one. */
+/** Lets a command restore the placeholders that it has written itself, as when it shrinks a run. */
 const byDigest = new Map<string, Secret>();
 const forms = new Map<string, Form>();
 /** By their first characters: the texts in `forms`, and their distinct lengths, the longest first. */
-const starts = new Map<string, { readonly texts: string[]; readonly lengths: number[] }>();
-const startHashes = new Uint8Array(HASH_MASK + 1);
-const evidence = new Set<string>();
+const formsByPrefix = new Map<string, { readonly texts: string[]; readonly lengths: number[] }>();
+const prefixHashes = new Uint8Array(HASH_MASK + 1);
+const visibleTexts = new Set<string>();
 let revision = 0;
 
 /** Grows whenever a text that was hidden earlier might now be hidden differently. */
@@ -106,10 +106,10 @@ export function isWords(value: string): boolean {
   return WORDS.test(value);
 }
 
-/** Says that a name or a key is evidence, even where it serves as a password too. */
+/** Exempts a user name or a key from hiding, even if the same text is also a password. */
 export function keepVisible(text: string): void {
-  if (evidence.size > SECRETS_MAX) evidence.clear();
-  evidence.add(text);
+  if (visibleTexts.size > SECRETS_MAX) visibleTexts.clear();
+  visibleTexts.add(text);
 }
 
 /** Adds the value if it is distinctive. Further values with the same label get `.2`, `.3` and so on after it. */
@@ -119,15 +119,17 @@ export function addSecret(value: string, name: string, label?: string): void {
     if (!isDistinctive(value)) return;
     if (secrets.size >= SECRETS_MAX) forgetOlderHalf();
     secret = { value, name, label: undefined };
-    index(secret);
+    addToIndex(secret);
     revision++;
   }
   secret.name ||= name;
   if (label === undefined || secret.label !== undefined) return;
-  const plain = label.replaceAll(/[^\w.-]/g, '_');
+  const baseLabel = label.replaceAll(/[^\w.-]/g, '_');
   for (let count = 1; secret.label === undefined && count <= LABEL_USES_MAX; count++) {
-    const numbered = count === 1 ? plain : `${plain}.${count}`;
-    if (!byLabel.has(numbered)) byLabel.set((secret.label = numbered), secret);
+    const numbered = count === 1 ? baseLabel : `${baseLabel}.${count}`;
+    if (byLabel.has(numbered)) continue;
+    secret.label = numbered;
+    byLabel.set(numbered, secret);
   }
   setOrigin(secret, undefined);
 }
@@ -149,26 +151,28 @@ export function encode(value: string, encoding: string): string | undefined {
 /** The texts that give away a secret which the user has configured. */
 export function listConfiguredTexts(): string[] {
   return [...byLabel.values()].flatMap(({ value }) =>
-    evidence.has(value) ? [] : [...new Set([value, escapeJson(value)])],
+    visibleTexts.has(value) ? [] : [...new Set([value, escapeJson(value)])],
   );
 }
 
-function index(secret: Secret): void {
+function addToIndex(secret: Secret): void {
   secrets.set(secret.value, secret);
   for (const encoding in ENCODINGS) {
     const text = encode(secret.value, encoding) ?? '';
     if (text.length < LENGTH_MIN || forms.has(text)) continue;
     forms.set(text, { secret, encoding });
-    const { texts, lengths } = getOrInsert(starts, text.slice(0, LENGTH_MIN), () => ({
+    const { texts, lengths } = getOrInsert(formsByPrefix, text.slice(0, LENGTH_MIN), () => ({
       texts: [],
       lengths: [],
     }));
     texts.push(text);
-    if (!lengths.includes(text.length))
-      lengths.splice(0, Infinity, ...[...lengths, text.length].sort((a, b) => b - a));
+    if (!lengths.includes(text.length)) {
+      lengths.push(text.length);
+      lengths.sort((a, b) => b - a);
+    }
     let hash = 0;
     for (let at = 0; at < LENGTH_MIN; at++) hash = addToHash(hash, text.charCodeAt(at));
-    startHashes[hash] = 1;
+    prefixHashes[hash] = 1;
   }
 }
 
@@ -178,9 +182,9 @@ function addToHash(hash: number, code: number): number {
 
 function forgetOlderHalf(): void {
   const kept = [...secrets.values()].filter(({ label }, at) => label !== undefined || at >= SECRETS_MAX / 2);
-  for (const map of [secrets, byDigest, forms, starts]) map.clear();
-  startHashes.fill(0);
-  for (const secret of kept) index(secret);
+  for (const map of [secrets, byDigest, forms, formsByPrefix]) map.clear();
+  prefixHashes.fill(0);
+  for (const secret of kept) addToIndex(secret);
 }
 
 /**
@@ -195,10 +199,10 @@ export function replaceKnown(text: string, hides: (secret: Secret) => boolean): 
   let hash = 0;
   for (let at = 0; at < text.length; at++) {
     hash = addToHash(hash, text.charCodeAt(at));
-    if (startHashes[hash] === 0) continue;
+    if (prefixHashes[hash] === 0) continue;
     const start = at + 1 - LENGTH_MIN;
     const found = start < copied ? undefined : findAt(text, start);
-    if (found === undefined || evidence.has(found.secret.value) || !hides(found.secret)) continue;
+    if (found === undefined || visibleTexts.has(found.secret.value) || !hides(found.secret)) continue;
     shown += text.slice(copied, start) + formatPlaceholder(found);
     copied = start + found.length;
   }
@@ -206,7 +210,7 @@ export function replaceKnown(text: string, hides: (secret: Secret) => boolean): 
 }
 
 function findAt(text: string, start: number): (Form & { readonly length: number }) | undefined {
-  const candidates = starts.get(text.slice(start, start + LENGTH_MIN));
+  const candidates = formsByPrefix.get(text.slice(start, start + LENGTH_MIN));
   if (candidates === undefined) return undefined;
   for (const length of candidates.lengths) {
     const form = start + length > text.length ? undefined : forms.get(text.slice(start, start + length));
@@ -214,11 +218,12 @@ function findAt(text: string, start: number): (Form & { readonly length: number 
     const mayBeWithinWord = length >= WORD_LENGTH_MIN || form.encoding.startsWith('base64');
     if (mayBeWithinWord || isWholeWord(text, start, start + length)) return { ...form, length };
   }
+  // No whole secret begins here. Look for one that was cut off by an ellipsis, a quote or the end of the text.
   const rest = text.slice(start, start + candidates.lengths[0]);
   const beginning = rest.slice(0, rest.search(/…|\\?"|$/));
   // Without the dots, only a random word shows that the text was cut, and is not another value that begins alike.
-  if (!(rest[beginning.length] === '…' ? isDistinctive(beginning) : resemblesApiKey(beginning)))
-    return undefined;
+  const isCut = rest[beginning.length] === '…' ? isDistinctive(beginning) : resemblesApiKey(beginning);
+  if (!isCut) return undefined;
   const form = forms.get(candidates.texts.find((whole) => whole.startsWith(beginning)) ?? '');
   return form && { secret: form.secret, encoding: 'cut', length: beginning.length };
 }
@@ -230,7 +235,8 @@ function isWholeWord(text: string, start: number, end: number): boolean {
 }
 
 function formatPlaceholder({ secret, encoding }: Form): string {
-  return `hidden${encoding && `-${encoding}`}(${secret.label ?? (secret.digest ??= computeDigest(secret))})`;
+  const name = secret.label ?? (secret.digest ??= computeDigest(secret));
+  return encoding === '' ? `hidden(${name})` : `hidden-${encoding}(${name})`;
 }
 
 /** It has only letters, so that it stays whole where a checker drops the numbers of a message. */

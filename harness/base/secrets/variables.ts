@@ -63,22 +63,26 @@ function isWhollySecret(name: string, value: string): boolean {
   return isSecret(words, value) || (isSecret('password', value) && !/^[-\d./:]*$/.test(value));
 }
 
-function isNew(...entry: readonly string[]): boolean {
+/** Returns false if the entry was seen before. */
+function markSeen(...entry: readonly string[]): boolean {
   if (seenEntries.size >= ENTRIES_KEPT) seenEntries.clear();
-  return seenEntries.size < seenEntries.add(entry.join('\0')).size;
+  const key = entry.join('\0');
+  if (seenEntries.has(key)) return false;
+  seenEntries.add(key);
+  return true;
 }
 
 function learnSetting(name: string, value: string, label: string): void {
-  if (!isNew(label, value)) return;
+  if (!markSeen(label, value)) return;
   if (NAMES_EVIDENCE.test(toCapitals(name))) keepVisible(value);
-  // A document has the syntax of JSON, which must stay intact wherever else it occurs.
+  // A JSON document is not hidden as a whole, because replacing it would break the JSON around it.
   if (isWhollySecret(name, value) && !/^\s*[[{]\s*"/.test(value)) {
     addSecret(value.trim(), name, label);
     // The header `Bearer secret` is often configured whole.
     addSecret(value.replace(/^(?:Bearer|Basic|Token) /i, '').trim(), name, label);
   }
   learnFromText(value, label);
-  // Logs have one entry for each line.
+  // Each line of a private key is a secret of its own, because logs are searched line by line.
   for (const [, key] of value.matchAll(PRIVATE_KEY))
     for (const line of key.split(/\s+|\\n/)) addSecret(line, name, label);
 }
@@ -128,7 +132,7 @@ export function learnConfiguration({ args = [], env = {}, files = {} }: Configur
   }
   for (const [path, content] of Object.entries(files)) {
     const text = content instanceof Uint8Array ? Buffer.from(content).toString() : String(content);
-    if (SCRIPT.test(path) || !isNew(path, text)) continue;
+    if (SCRIPT.test(path) || !markSeen(path, text)) continue;
     const name = basename(path).replace(/\.txt$/, '');
     // A file such as `admin-password` has nothing but its secret.
     learnSetting(/\s/.test(text.trim()) ? 'text' : name, text, `files.${name}`);

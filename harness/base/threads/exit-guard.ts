@@ -15,7 +15,9 @@ export const NEVER_SETTLES =
   'a promise never settles, and nothing else is left to run. Look for an `await` whose promise is never resolved';
 
 interface Guard {
+  /** Called when the work calls `process.exit()`. */
   readonly refuse: (error: UsageError) => void;
+  /** Called when the event loop runs empty before the work has ended. */
   readonly abandon: (error: UsageError) => void;
 }
 
@@ -135,9 +137,10 @@ function findCallers(): StackFrame[] {
 /** Names the call that is on the stack. If a package makes it, also names the user's line that led there. */
 function describeExit(): string {
   const callers = findCallers();
-  const own = callers.find((frame) => !isOfPackage(frame));
+  const userFrame = callers.find((frame) => !isOfPackage(frame));
   const place = callers.length === 0 ? 'a callback' : placeName(callers[0]);
-  const origin = own === undefined || own === callers[0] ? '' : ` (called from ${placeName(own)})`;
+  const origin =
+    userFrame === undefined || userFrame === callers[0] ? '' : ` (called from ${placeName(userFrame)})`;
   return (
     `${place}${origin} calls process.exit(), which would end the test without a verdict. ` +
     "Throw an error instead, or put a script's code under `if (import.meta.main)`"

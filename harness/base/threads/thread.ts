@@ -68,11 +68,12 @@ export function startThread<Request, Response>(
   const { Worker } = process.getBuiltinModule('node:worker_threads');
   // The thread then need not strip and compile again what this one has loaded.
   process.getBuiltinModule('node:module').flushCompileCache();
-  const hardMib = isUnwatched ? heapMib : Math.min(2 * (heapMib ?? Infinity), memoryLimit() / MIB);
+  // A watched thread gets twice its heap from V8, so that `watchMemory` ends it before V8 aborts the process.
+  const heapLimitMib = isUnwatched ? heapMib : Math.min(2 * (heapMib ?? Infinity), memoryLimit() / MIB);
   const worker = new Worker(new URL(module), {
     workerData: data,
     stdin,
-    resourceLimits: { maxOldGenerationSizeMb: hardMib, maxYoungGenerationSizeMb: youngMib },
+    resourceLimits: { maxOldGenerationSizeMb: heapLimitMib, maxYoungGenerationSizeMb: youngMib },
   });
   let hasEnded = false;
   const ended = (why: string): void => {
@@ -87,10 +88,10 @@ export function startThread<Request, Response>(
       ended(OUT_OF_MEMORY);
     });
   };
-  let watching = watch();
+  let memoryTimer = watch();
   const idle = (): void => {
-    clearInterval(watching);
-    watching = undefined;
+    clearInterval(memoryTimer);
+    memoryTimer = undefined;
   };
   worker.on('exit', idle);
   worker.on('message', (message: Response) => {
@@ -103,7 +104,7 @@ export function startThread<Request, Response>(
   worker.on('exit', (code) => ended(`the worker thread exited with code ${code}`));
   return {
     post(message, moved) {
-      watching ??= watch();
+      memoryTimer ??= watch();
       worker.postMessage(message, moved);
     },
     async end() {
@@ -121,22 +122,26 @@ const HEAP_SHARE = 0.75;
 /** Memory that stays free for what a thread takes between two looks: a share of all, up to a size. */
 const RESERVE = { share: 0.15, bytes: 512 * MIB };
 
-function watchMemory(worker: Worker, parentBytes: number | undefined, onShort: () => void): NodeJS.Timeout {
+function watchMemory(
+  worker: Worker,
+  parentBytes: number | undefined,
+  onLowMemory: () => void,
+): NodeJS.Timeout {
   const reserve = Math.min(RESERVE.share * memoryLimit(), RESERVE.bytes);
   const before = process.memoryUsage.rss();
   return setInterval(() => {
     // A thread that has taken little is not to blame for a full machine.
-    if (memoryLeft(parentBytes) < Math.min(reserve, process.memoryUsage.rss() - before)) onShort();
+    if (memoryLeft(parentBytes) < Math.min(reserve, process.memoryUsage.rss() - before)) onLowMemory();
     worker.getHeapStatistics().then(
       (heap) => {
-        if (heap.used_heap_size > HEAP_SHARE * heap.heap_size_limit) onShort();
+        if (heap.used_heap_size > HEAP_SHARE * heap.heap_size_limit) onLowMemory();
       },
       () => undefined,
     );
   }, WATCH_MS).unref();
 }
 
-/** The first message to thread-host.ts. Later objects are for its thread, and `'idle'` is that call. */
+/** The first message to thread-host.ts. The host passes later objects to its thread, and calls `idle` for `'idle'`. */
 export type HostStart = Omit<ThreadOptions<never>, 'onMessage' | 'onEnded'> & { readonly module: string };
 export type HostMessage<Response> = { readonly response: Response } | { readonly why: string };
 
@@ -152,11 +157,11 @@ export interface ThreadApart<Request> extends Channel<Request> {
   idle(): void;
 }
 
-/** The descriptor of that pipe. Standard input would stop blocking as soon as a preloaded module touches it. */
-const INPUT = 3;
+/** The pipe of `ThreadApart.write`. Standard input would stop blocking as soon as a preloaded module touches it. */
+const INPUT_DESCRIPTOR = 3;
 
-/** How V8 and C++ begin their last words. */
-const CRASH = /<--- Last few GCs|FATAL ERROR|# Fatal|terminate called/;
+/** The first line of a crash report of V8 or C++. */
+const CRASH_REPORT = /<--- Last few GCs|FATAL ERROR|# Fatal|terminate called/;
 
 /**
  * Like `startThread`, but in a process of its own. The caller then survives even if V8 aborts or the system kills. That
@@ -177,8 +182,8 @@ export function startThreadApart<Request extends object, Response>(
       0,
       findChildStdout(),
       'pipe',
-      hasInput ? 'pipe' : (files.at(INPUT) ?? 'ignore'),
-      ...files.slice(INPUT + 1),
+      hasInput ? 'pipe' : (files.at(INPUT_DESCRIPTOR) ?? 'ignore'),
+      ...files.slice(INPUT_DESCRIPTOR + 1),
       'ipc',
     ],
     serialization: 'advanced',
@@ -190,7 +195,7 @@ export function startThreadApart<Request extends object, Response>(
   let crashOutput = '';
   let why: string | undefined;
   host.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    if (crashOutput !== '' || CRASH.test(text)) crashOutput += text;
+    if (crashOutput !== '' || CRASH_REPORT.test(text)) crashOutput += text;
     else process.stderr.write(text);
   });
   host.on('message', (message: HostMessage<Response>) => {
@@ -204,10 +209,10 @@ export function startThreadApart<Request extends object, Response>(
     if (signal === 'SIGKILL' || isOutOfMemory(crashOutput)) why ??= OUT_OF_MEMORY;
     if (!hasEnded) onEnded(why ?? `the worker process exited with ${signal ?? `code ${String(code)}`}`);
   });
-  // The event `close` reports a process that takes no messages.
+  // A failure to send is ignored, because the event `close` reports the dead process.
   const send = (message: Request | HostStart | 'idle'): void => void host.send(message, () => undefined);
   // A process that could not be started has no `stdio`.
-  const pipe = host.pid === undefined ? null : (host.stdio[INPUT] as Socket | null);
+  const pipe = host.pid === undefined ? null : (host.stdio[INPUT_DESCRIPTOR] as Socket | null);
   pipe?.on('error', () => undefined);
   const setHandles = (how: 'ref' | 'unref'): void => {
     for (const handle of [host, host.channel, host.stderr as Socket | null, pipe]) handle?.[how]();
@@ -236,7 +241,7 @@ export function startThreadApart<Request extends object, Response>(
 export function readInput(length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let filled = 0; filled < length;) {
-    const read = process.getBuiltinModule('node:fs').readSync(INPUT, bytes.subarray(filled));
+    const read = process.getBuiltinModule('node:fs').readSync(INPUT_DESCRIPTOR, bytes.subarray(filled));
     if (read === 0) throw new Error('the input of the worker process ended early');
     filled += read;
   }

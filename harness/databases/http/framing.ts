@@ -10,7 +10,7 @@ import { hidePasswords } from '../../base/passwords.ts';
 import type { Reading, Reply } from '../../history/external/statement.ts';
 import { type Framed, type FramedReply, type Framing, TEXT_MAX } from '../framing.ts';
 
-const READS = ['GET', 'HEAD', 'OPTIONS'];
+const READ_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 /** What tells the parser that a message ends with its headers. */
 const SKIP_BODY = 1;
 
@@ -46,19 +46,19 @@ export class HttpFraming implements Framing {
 
   #followRequests(): void {
     let head: Head;
-    let start: Buffer;
+    let bodyStart: Buffer;
     this.#requests[HTTPParser.kOnHeadersComplete] = (given) => {
       head = given;
-      start = Buffer.alloc(0);
+      bodyStart = Buffer.alloc(0);
     };
     this.#requests[HTTPParser.kOnBody] = (chunk) => {
-      start = Buffer.concat([start, chunk.subarray(0, TEXT_MAX - start.length)]);
+      bodyStart = Buffer.concat([bodyStart, chunk.subarray(0, TEXT_MAX - bodyStart.length)]);
     };
     this.#requests[HTTPParser.kOnMessageComplete] = () => {
       const method = HTTPParser.methods[head.method];
       this.#methods.push(method);
       const path = hidePasswords(head.url);
-      const body = showBody(decodeStart(start, findHeader(head, /^content-encoding$/i)));
+      const body = showBody(decodeStart(bodyStart, findHeader(head, /^content-encoding$/i)));
       const text = `${method} ${path} ${body}`.trimEnd().slice(0, TEXT_MAX);
       this.#statements.push({ text, reading: readRequest(method, path) });
     };
@@ -69,7 +69,7 @@ export class HttpFraming implements Framing {
     let checksum = 0;
     const addReply = (): void => {
       if (status.startsWith('1')) return;
-      const isCommit = !READS.includes(this.#methods.shift() ?? 'GET');
+      const isCommit = !READ_METHODS.includes(this.#methods.shift() ?? 'GET');
       this.#replies.push({ outcome: status, reply: readStatus(status), checksum, isCommit });
     };
     this.#responses[HTTPParser.kOnHeadersComplete] = (head) => {
@@ -77,7 +77,8 @@ export class HttpFraming implements Framing {
       checksum = 0;
       if (status === '101') throw new Error('the connection has changed to another protocol');
       if (this.#methods[0] === 'HEAD' || /^(?:1..|204|304)$/.test(status)) return SKIP_BODY;
-      // A body without a length lasts until the connection closes, which is too late to lose the reply.
+      // A body without a length lasts until the connection closes. The reply is reported now, while the proxy can still
+      // drop it.
       if (findHeader(head, /^(?:content-length|transfer-encoding)$/i) === undefined) addReply();
       return undefined;
     };
@@ -88,7 +89,7 @@ export class HttpFraming implements Framing {
 
 export function readRequest(method: string, path: string): Reading {
   const table = `${method} ${path.split('?', 1)[0]}`.slice(0, TEXT_MAX);
-  return READS.includes(method) ? { kind: 'read' } : { kind: 'write', tables: [['request', table]] };
+  return READ_METHODS.includes(method) ? { kind: 'read' } : { kind: 'write', tables: [['request', table]] };
 }
 
 /** A service that refuses a call has not carried it out. After a 5xx, it may have. */

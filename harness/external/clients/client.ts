@@ -90,7 +90,7 @@ export interface Driver<Connection = unknown, Port extends string = string> {
   readonly connections?: ConnectionLife;
 }
 
-const tables = new WeakMap<ClientFactory, readonly [Operations, Driver]>();
+const definitions = new WeakMap<ClientFactory, readonly [Operations, Driver]>();
 
 /** The parts of a run that look for bugs in the client's functions. */
 export interface ClientObservers {
@@ -104,19 +104,19 @@ export function clientOf(
   observers: ClientObservers = {},
 ): ClientFactory {
   const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context, observers);
-  tables.set(factory, [operations, driver]);
+  definitions.set(factory, [operations, driver]);
   return factory;
 }
 
 /** The functions of a client. Undefined unless `clientOf` has made it. */
 export function findFunctions(factory: ClientFactory | undefined): Operations | undefined {
-  return factory && tables.get(factory)?.[0];
+  return factory && definitions.get(factory)?.[0];
 }
 
 /** The same client, whose functions report to `observers`. A client that `clientOf` has not made stays as it is. */
 export function withObservers(factory: ClientFactory, observers: ClientObservers): ClientFactory {
-  const table = tables.get(factory);
-  return table === undefined ? factory : clientOf(...table, observers);
+  const definition = definitions.get(factory);
+  return definition === undefined ? factory : clientOf(...definition, observers);
 }
 
 class OperationsClient implements Client {
@@ -152,22 +152,20 @@ class OperationsClient implements Client {
       // A copy, because a function may fill in the steps of a transaction, and the history holds the original.
       const given = received(invocation.value);
       const returned = await this.#perform(invocation, given, timeoutMs, log);
-      const answer = returned === undefined && !equal(given, invocation.value) ? given : returned;
-      results?.returned(invocation, answer, code);
+      // A function that returns nothing may have filled in its argument instead.
+      const result = returned === undefined && !equal(given, invocation.value) ? given : returned;
+      results?.returned(invocation, result, code);
       // The checkers must see the value exactly as the history file stores it.
-      const value = answer === undefined ? invocation.value : (JSON.parse(JSON.stringify(answer)) as Json);
+      const value = result === undefined ? invocation.value : (JSON.parse(JSON.stringify(result)) as Json);
       completion = { type: 'ok', value, node };
       return completion;
     } catch (error) {
       if (isProgrammingError(error)) throw error;
       if (error instanceof Refusal) results?.refused(invocation.f);
       else this.#outside.moveOn();
-      const isCertain = error instanceof Refusal || error instanceof NeverSent;
-      const failure: Completion = {
-        type: isCertain ? 'fail' : 'info',
-        error: describeNetworkError(error),
-        node,
-      };
+      const hadNoEffect = error instanceof Refusal || error instanceof NeverSent;
+      const type = hadNoEffect ? 'fail' : 'info';
+      const failure: Completion = { type, error: describeNetworkError(error), node };
       completion = failure;
       return failure;
     } finally {
@@ -205,15 +203,15 @@ class OperationsClient implements Client {
     } as Call & { connection: unknown };
     if (call.connection === undefined && this.#driver.connect !== undefined) {
       const { key: _key, value: _value, connection: _connection, ...session } = call;
-      call.connection = this.#connection = await this.#connected(session);
+      call.connection = this.#connection = await this.#ensureConnected(session);
     }
     const visit: Visit = { access, harmless: 0, log };
     let isRetried = false as boolean;
     const onDriverRetry = (): void => {
       isRetried = true;
       // A target that keeps its connections tests the driver too, with its retries.
-      const isDriverTested = (this.#driver.connections ?? 'replaced') !== 'replaced';
-      if (log !== undefined && !isDriverTested) this.#observers.exchanges?.noteDriverRetry(log, f);
+
+      if (log !== undefined && !this.#keepsConnections) this.#observers.exchanges?.noteDriverRetry(log, f);
     };
     try {
       const result = await sockets.during(f, () => this.#call(perform, call, visit), onDriverRetry);
@@ -221,7 +219,7 @@ class OperationsClient implements Client {
       return result;
     } catch (error) {
       if (!(error instanceof NeverSent || error instanceof HttpRefusal)) throw error;
-      // On a shared connection, nothing tells whose bytes have left.
+      // A plain Error makes the outcome unknown. On a shared connection, sent bytes may belong to any client.
       if (sockets.hasSent(visit.harmless) || this.#driver.connections === 'shared')
         throw new Error(`${error.message}, after a part of the operation was sent`, { cause: error });
       visit.isOver = true;
@@ -230,6 +228,10 @@ class OperationsClient implements Client {
       if (log !== undefined && (log.exchanges.length === 0 || isRetried))
         for (const traffic of sockets.listTraffic()) addCountedTraffic(log, traffic);
     }
+  }
+
+  get #keepsConnections(): boolean {
+    return (this.#driver.connections ?? 'replaced') !== 'replaced';
   }
 
   /** Calls a function of the target, with `session` in its argument. */
@@ -245,7 +247,7 @@ class OperationsClient implements Client {
   }
 
   /** Connects within the operation's timeout, so that a failure can be reported as `NeverSent`. */
-  async #connected(session: Session): Promise<unknown> {
+  async #ensureConnected(session: Session): Promise<unknown> {
     const { connect } = this.#driver;
     const slot = this.#slot;
     if (connect === undefined || slot.isConnected) return slot.connection;
@@ -255,11 +257,11 @@ class OperationsClient implements Client {
       const { exchanges } = this.#observers;
       const visit = { access: session, harmless: 0, log: exchanges && new OperationLog(exchanges) };
       slot.connection = slot.sockets.during('connect', async () =>
-        guarded(await this.#call(connect, session, visit)),
+        withErrorListener(await this.#call(connect, session, visit)),
       );
       // A slot that outlives its client must not keep a failure.
       const forget = (): void => {
-        if ((this.#driver.connections ?? 'replaced') !== 'replaced') slot.connection = undefined;
+        if (this.#keepsConnections) slot.connection = undefined;
       };
       slot.connection.then(() => (slot.isConnected = true), forget);
     }
@@ -273,7 +275,7 @@ class OperationsClient implements Client {
 }
 
 /** Adds an `error` listener. Drivers emit that event for a broken connection, and it would crash the harness. */
-function guarded(connection: unknown): unknown {
+function withErrorListener(connection: unknown): unknown {
   // Not `instanceof`: ioredis only copies the methods of EventEmitter.
   const emitter = connection as Partial<EventEmitter> | null | undefined;
   if (emitter?.listenerCount?.('error') === 0) emitter.on?.('error', () => undefined);

@@ -1,7 +1,6 @@
 /**
- * The proxies between the clients of an outside system and its nodes, for the fault `clients`. One stands in front of
- * each address that a deployment gives, so they work alike for containers, processes and running clusters. This file
- * decides which requests are struck, and proxy-connection.ts strikes them.
+ * The proxies between clients and the nodes of an external system, for the fault `clients`. There is one for each
+ * address of a node. This file picks the requests to disturb, and proxy-connection.ts disturbs them.
  */
 import type { Socket } from 'node:net';
 import {
@@ -23,25 +22,26 @@ import type { ClientWatch } from '../sockets.ts';
 /** Other protocols keep state in a connection: a copy on a new one could miss its login, database or transaction. */
 const HTTP_REQUEST = /^[A-Z]+ \S+ HTTP\/1\.[01]\r\n/;
 
-const DIAL_REACH =
+const PROXY_REMEDY =
   'make the driver connect only to `reach` addresses; `nodes` lists one for each `advertised` address';
 
-interface Front {
-  readonly own: AllAddresses;
+interface NodeProxy {
+  readonly nodeAddresses: AllAddresses;
   reach?: Addresses;
   /** Cut while clients are cut off. */
   readonly gate: Gate;
   readonly proxy: TcpProxy<ClientConnection>;
 }
 
-class Course {
+class ActiveFault {
   readonly over = new Bell();
   requests = 0;
-  /** Requests that the kind of trouble cannot strike. */
-  unfit = 0;
+  /** Requests to which the fault does not apply, because only HTTP requests can be duplicated. */
+  ineligible = 0;
+  /** Requests or connections on which the fault had its effect. */
   struck = 0;
   readonly stalled = new WeakSet<ClientConnection>();
-  /** The strikes that still hold a connection. */
+  /** The injections that still hold a connection. */
   readonly strikes = new Set<Promise<unknown>>();
 }
 
@@ -49,9 +49,9 @@ export class ClientProxies implements ClientTroubles {
   readonly #watch: ClientWatch;
   readonly #random: Random;
   readonly #relayed: Relayed | undefined;
-  readonly #fronts = new Map<NodeId, Front>();
-  readonly #inForce = new Map<ClientTrouble, Course>();
-  #wasAsked = false;
+  readonly #nodeProxies = new Map<NodeId, NodeProxy>();
+  readonly #activeFaults = new Map<ClientTrouble, ActiveFault>();
+  #hasSeenRequest = false;
   #isClosed = false;
 
   constructor(watch: ClientWatch, seed: string, relayed?: Relayed) {
@@ -60,104 +60,108 @@ export class ClientProxies implements ClientTroubles {
     this.#random = createRandom(seed).fork('client proxies');
   }
 
-  async open(node: NodeId, own: AllAddresses): Promise<void> {
+  async open(node: NodeId, nodeAddresses: AllAddresses): Promise<void> {
     // The cluster may be stopped while it starts.
     if (this.#isClosed) return;
-    const front: Front = { own, gate: new Gate(this.#random), proxy: new TcpProxy() };
-    this.#fronts.set(node, front);
+    const nodeProxy: NodeProxy = { nodeAddresses, gate: new Gate(this.#random), proxy: new TcpProxy() };
+    this.#nodeProxies.set(node, nodeProxy);
     const accept = (inbound: Socket, address: string): ClientConnection =>
       new ClientConnection(inbound, hostAndPort(address), {
-        gate: front.gate,
+        gate: nodeProxy.gate,
         relayed: this.#relayed,
         stalled: (connection) => this.#countStall(node, connection),
-        asked: (connection, request) => this.#asked(node, connection, request),
+        asked: (connection, request) => this.#onRequest(node, connection, request),
       });
-    front.reach = await front.proxy.listenAll(own.reach, accept);
+    nodeProxy.reach = await nodeProxy.proxy.listenAll(nodeAddresses.reach, accept);
   }
 
   reach(node: NodeId): Addresses | undefined {
-    return this.#fronts.get(node)?.reach;
+    return this.#nodeProxies.get(node)?.reach;
   }
 
   begin(trouble: ClientTrouble): void {
-    this.#inForce.set(trouble, new Course());
+    this.#activeFaults.set(trouble, new ActiveFault());
     this.#setGates();
   }
 
   async end(trouble: ClientTrouble): Promise<TroubleTally> {
-    const course = this.#inForce.get(trouble) ?? new Course();
-    this.#inForce.delete(trouble);
-    course.over.ring();
+    const fault = this.#activeFaults.get(trouble) ?? new ActiveFault();
+    this.#activeFaults.delete(trouble);
+    fault.over.ring();
     this.#setGates();
-    await Promise.all(course.strikes);
-    return { requests: course.requests, struck: course.struck, obstacle: this.#obstacle(trouble, course) };
+    await Promise.all(fault.strikes);
+    return { requests: fault.requests, struck: fault.struck, obstacle: this.#findObstacle(trouble, fault) };
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const { over } of this.#inForce.values()) over.ring();
-    this.#inForce.clear();
-    for (const { proxy } of this.#fronts.values()) proxy.close();
+    for (const { over } of this.#activeFaults.values()) over.ring();
+    this.#activeFaults.clear();
+    for (const { proxy } of this.#nodeProxies.values()) proxy.close();
   }
 
   #countStall(node: NodeId, connection: ClientConnection): void {
-    this.#wasAsked = true;
-    for (const [{ kind, nodes }, course] of this.#inForce) {
-      if (kind !== 'cut-off' || !nodes.includes(node) || course.stalled.has(connection)) continue;
-      course.stalled.add(connection);
-      course.struck++;
+    this.#hasSeenRequest = true;
+    for (const [{ kind, nodes }, fault] of this.#activeFaults) {
+      if (kind !== 'cut-off' || !nodes.includes(node) || fault.stalled.has(connection)) continue;
+      fault.stalled.add(connection);
+      fault.struck++;
     }
   }
 
-  #asked(node: NodeId, connection: ClientConnection, request: Buffer): void {
-    // A handshake is spared, or the request behind it would seldom arrive.
+  #onRequest(node: NodeId, connection: ClientConnection, request: Buffer): void {
+    // A driver's handshake is not disturbed. Otherwise few real requests would reach the node.
     if (this.#watch.isConnecting(connection.inbound.remotePort)) return;
-    this.#wasAsked = true;
-    for (const [{ kind, nodes, share, delayMs }, course] of this.#inForce) {
+    this.#hasSeenRequest = true;
+    for (const [{ kind, nodes, share, delayMs }, fault] of this.#activeFaults) {
       if (kind === 'cut-off' || !nodes.includes(node) || connection.isStruck) continue;
       if (kind === 'twice' && !HTTP_REQUEST.test(request.toString('latin1'))) {
-        course.unfit++;
+        fault.ineligible++;
         continue;
       }
-      course.requests++;
-      // The first answer is always struck, so that a run of a few operations meets the fault every time.
-      const isFirst = course.struck + course.strikes.size === 0;
+      fault.requests++;
+      // The first request is always disturbed, so that even a very short run meets the fault.
+      const isFirst = fault.struck + fault.strikes.size === 0;
       if (!isFirst && !this.#random.chance(share)) continue;
       const strike = connection.strike(kind, {
         request,
         delayMs,
         isEarly: isFirst || this.#random.chance(0.5),
-        over: course.over,
-        struck: () => course.struck++,
+        over: fault.over,
+        struck: () => fault.struck++,
       });
-      course.strikes.add(strike);
-      void strike.then(() => course.strikes.delete(strike));
+      fault.strikes.add(strike);
+      void strike.then(() => fault.strikes.delete(strike));
     }
   }
 
   #setGates(): void {
-    const cutOff = [...this.#inForce.keys()].flatMap(({ kind, nodes }) => (kind === 'cut-off' ? nodes : []));
-    for (const [node, { gate, proxy }] of this.#fronts) {
+    const cutOff = [...this.#activeFaults.keys()].flatMap(({ kind, nodes }) =>
+      kind === 'cut-off' ? nodes : [],
+    );
+    for (const [node, { gate, proxy }] of this.#nodeProxies) {
       const wasCut = gate.isCut;
       gate.isCut = cutOff.includes(node);
-      // A relay notices a new cut at its next bytes. Told now, it would stop reading, and nothing could be counted.
+      // Relays are woken only when a cut ends. Waking one at the start would stop its reads, and stalls could not be
+      // counted.
       if (wasCut && !gate.isCut) for (const relay of proxy.connections) relay.proceed();
     }
   }
 
-  #obstacle({ nodes }: ClientTrouble, { requests, unfit }: Course): string | undefined {
-    for (const [node, { own }] of this.#fronts) {
+  /** Explains why the fault could not work, if the clients bypassed the proxies or used another protocol. */
+  #findObstacle({ nodes }: ClientTrouble, { requests, ineligible }: ActiveFault): string | undefined {
+    for (const [node, { nodeAddresses }] of this.#nodeProxies) {
       const direct = [
-        ...Object.values(own.reach),
-        ...Object.values(own.advertised),
-        ...(own.published ?? []),
+        ...Object.values(nodeAddresses.reach),
+        ...Object.values(nodeAddresses.advertised),
+        ...(nodeAddresses.published ?? []),
       ].find((address) => this.#watch.dialled.has(address.replace(/[[\]]/g, '')));
       if (direct !== undefined && nodes.includes(node))
-        return `a client connected to ${node} at ${direct}, bypassing the proxy that injects faults: ${DIAL_REACH}`;
+        return `a client connected to ${node} at ${direct}, bypassing the proxy that injects faults: ${PROXY_REMEDY}`;
     }
-    if (this.#watch.hasSucceeded && !this.#wasAsked)
-      return `no request went through the proxies that inject faults: ${DIAL_REACH}`;
-    if (unfit > 0 && requests === 0)
+    if (this.#watch.hasSucceeded && !this.#hasSeenRequest)
+      return `no request went through the proxies that inject faults: ${PROXY_REMEDY}`;
+    if (ineligible > 0 && requests === 0)
       return 'only unencrypted HTTP/1 requests can be duplicated: use clients:drop+cut';
     return undefined;
   }

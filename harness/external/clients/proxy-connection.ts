@@ -1,11 +1,12 @@
 /**
- * One connection of a client through a proxy (proxies.ts), and the strikes at its answers.
+ * One connection of a client through a proxy (proxies.ts). A *strike* drops, delays or cuts the response to one
+ * request, or sends that request twice.
  *
- * The proxy knows no protocol. A *request* is what the client sends after the node has last spoken, and its *answer*
- * is what the node sends next. A strike waits for that answer, which shows that the request has arrived.
+ * The proxy knows no protocol. A request is what the client sends after the node's last bytes, and its response is what
+ * the node sends next. A strike waits for the response, which proves that the request has arrived.
  *
- * No strike leaves a hole in the stream, or a later answer could be taken for an earlier request. The client reads a
- * prefix of what the node sent, and then either the rest or a reset.
+ * A strike never removes bytes from the middle of the stream, or the client could match a later response to an earlier
+ * request. The client reads a prefix of what the node sent, and then either the rest or a reset.
  */
 import { connect, type Socket } from 'node:net';
 import type { ClientTrouble } from '../../cluster/access.ts';
@@ -14,12 +15,12 @@ import { Relay } from '../../cluster/links/relay.ts';
 import { Bell, sleep } from '../../base/time.ts';
 import type { Address } from '../../node/config.ts';
 
-/** The pause between a part of an answer and the reset. If both arrive together, a client may see an orderly end. */
+/** The pause between a partial response and the reset. If both arrive together, a client may see a normal close. */
 const RESET_MS = 20;
-/** How long an answer waits for the answer to its request's copy. */
-const COPY_MS = 2000;
+/** How long the client's response is held back while the duplicate has no response. */
+const COPY_TIMEOUT_MS = 2000;
 const TLS_HANDSHAKE = Buffer.from([0x16, 0x03]);
-/** Some drivers take any end of the connection for the end of such an answer, and would accept a part of it. */
+/** An HTTP response without a length. Some drivers take a reset for its end, and would accept a partial body. */
 const OPEN_ENDED_HTTP = /^HTTP\/1(?![^]*\n(content-length|transfer-encoding):)/i;
 
 /** Called for each connection to the node: the client's own, or one for the copy of a request. */
@@ -39,7 +40,7 @@ interface Strike {
   /** The first bytes of the request. */
   readonly request: Buffer;
   readonly delayMs: number;
-  /** Whether a cut comes before the answer and not within it, and a copy goes with the request and not after it. */
+  /** For `cut`: reset before the response, not within it. For `twice`: send the copy with the request, not after it. */
   readonly isEarly: boolean;
   /** Rings when the fault ends. */
   readonly over: Bell;
@@ -49,20 +50,20 @@ interface Strike {
 
 export class ClientConnection extends Relay {
   readonly #node: Address;
-  /** Holds back the answers of this connection alone. */
-  readonly #ownGate: Gate;
+  /** Holds back the responses of this connection alone. */
+  readonly #responseGate: Gate;
   readonly #options: ConnectionOptions;
-  #isAsking = false;
-  #onAnswer: ((answer: Buffer) => void) | undefined;
-  /** Gets the further bytes of the request. */
+  #awaitsResponse = false;
+  #onResponse: ((response: Buffer) => void) | undefined;
+  /** The connection of the duplicate, which also gets the remaining bytes of the request. */
   #copy: Socket | undefined;
   isStruck = false;
 
   constructor(inbound: Socket, node: Address, options: ConnectionOptions) {
     const { gate } = options;
-    const ownGate = new Gate(gate.random);
-    super(inbound, { forth: [gate], back: [gate, ownGate] });
-    this.#ownGate = ownGate;
+    const responseGate = new Gate(gate.random);
+    super(inbound, { forth: [gate], back: [gate, responseGate] });
+    this.#responseGate = responseGate;
     this.#node = node;
     this.#options = options;
     this.open(node.port, node.host);
@@ -71,58 +72,58 @@ export class ClientConnection extends Relay {
       return;
     }
     options.relayed?.(inbound, this.outbound, false);
-    inbound.on('data', (bytes: Buffer) => this.#sent(bytes));
+    inbound.on('data', (bytes: Buffer) => this.#onClientData(bytes));
     // Ahead of the relay's own listener, so that a strike can close the gate on these bytes.
     this.outbound.prependListener('data', (bytes: Buffer) => {
-      this.#isAsking = false;
-      this.#onAnswer?.(bytes);
+      this.#awaitsResponse = false;
+      this.#onResponse?.(bytes);
     });
   }
 
   /** Strikes the request that has just begun. Resolves when it has let go of the connection, and never rejects. */
   async strike(kind: Exclude<ClientTrouble['kind'], 'cut-off'>, strike: Strike): Promise<void> {
     this.isStruck = true;
-    if (kind === 'twice') await this.#twice(strike);
+    if (kind === 'twice') await this.#duplicate(strike);
     else await this.#withhold(kind, strike);
     this.isStruck = false;
-    this.#ownGate.isCut = false;
+    this.#responseGate.isCut = false;
     this.proceed();
   }
 
-  #sent(bytes: Buffer): void {
+  #onClientData(bytes: Buffer): void {
     if (this.#options.gate.isCut) this.#options.stalled(this);
     this.#copy?.write(bytes);
-    if (this.#isAsking || bytes.subarray(0, 2).equals(TLS_HANDSHAKE)) return;
-    this.#isAsking = true;
+    if (this.#awaitsResponse || bytes.subarray(0, 2).equals(TLS_HANDSHAKE)) return;
+    this.#awaitsResponse = true;
     this.#options.asked(this, bytes);
   }
 
   async #withhold(kind: 'drop' | 'delay' | 'cut', { delayMs, isEarly, over, struck }: Strike): Promise<void> {
-    const answer = await this.#heldAnswer(over);
-    if (answer === undefined) return;
+    const response = await this.#holdNextResponse(over);
+    if (response === undefined) return;
     struck();
     if (kind === 'delay') return sleep(delayMs, over);
     // A silent connection is reset in the end, as a router would do. A driver without a timeout would hang for ever.
     if (kind === 'drop') await sleep(Infinity, over);
-    else if (!isEarly && this.#sendPart(answer)) await sleep(RESET_MS);
+    else if (!isEarly && this.#sendPart(response)) await sleep(RESET_MS);
     this.reset();
   }
 
   /** Sends the first half of these bytes, if that is safe. */
-  #sendPart(answer: Buffer): boolean {
-    const part = answer.subarray(0, answer.length >> 1);
+  #sendPart(response: Buffer): boolean {
+    const part = response.subarray(0, response.length >> 1);
     // In these two cases the relay may hold earlier bytes, which the part would overtake.
     if (this.#options.gate.isCut || this.inbound.writableNeedDrain) return false;
-    if (OPEN_ENDED_HTTP.test(answer.toString('latin1'))) return false;
+    if (OPEN_ENDED_HTTP.test(response.toString('latin1'))) return false;
     this.inbound.write(part);
     return true;
   }
 
   /**
-   * Sends a copy on a connection of its own. The client's answer waits for the copy's, so that both requests take
-   * effect within the client's operation.
+   * Sends a copy of the request on a new connection. The client's response waits for that of the copy, so that both
+   * requests take effect within the client's operation.
    */
-  async #twice({ request, isEarly, over, struck }: Strike): Promise<void> {
+  async #duplicate({ request, isEarly, over, struck }: Strike): Promise<void> {
     const copy = connect({ ...this.#node, noDelay: true }).on('error', () => undefined);
     this.#options.relayed?.(this.inbound, copy, true);
     const settled = new Bell();
@@ -136,30 +137,30 @@ export class ClientConnection extends Relay {
     if (!isEarly) copy.cork();
     copy.write(request);
     this.#copy = copy;
-    const answer = await this.#heldAnswer(over);
+    const response = await this.#holdNextResponse(over);
     this.#copy = undefined;
-    if (answer !== undefined) {
+    if (response !== undefined) {
       copy.uncork();
-      await sleep(COPY_MS, settled);
+      await sleep(COPY_TIMEOUT_MS, settled);
       if (isAnswered) struck();
     }
     copy.destroy();
   }
 
   /** Closes the gate on the next bytes of the node, and returns them, unless the fault or connection ends. */
-  async #heldAnswer(over: Bell): Promise<Buffer | undefined> {
+  async #holdNextResponse(over: Bell): Promise<Buffer | undefined> {
     const { promise, resolve } = Promise.withResolvers<Buffer | undefined>();
-    this.#onAnswer = (bytes) => {
-      this.#ownGate.isCut = true;
+    this.#onResponse = (bytes) => {
+      this.#responseGate.isCut = true;
       resolve(bytes);
     };
     const giveUp = (): void => resolve(undefined);
     this.inbound.once('close', giveUp);
     over.addEventListener('abort', giveUp);
-    const answer = await promise;
+    const response = await promise;
     over.removeEventListener('abort', giveUp);
     this.inbound.off('close', giveUp);
-    this.#onAnswer = undefined;
-    return answer;
+    this.#onResponse = undefined;
+    return response;
   }
 }

@@ -1,13 +1,12 @@
 /**
- * Compares what a client function has reported with its exchanges, and finds two contradictions:
+ * Compares what a client function has reported with its exchanges, and finds two contradictions: a success although
+ * every request failed (unless a cache explains the result), and a refusal although the deciding request was sent and
+ * got no response. The *deciding* request is the one write by which an operation takes effect.
  *
- * - a success although every request has failed, unless a cache explains the result;
- * - a refusal although the request that decides the operation was sent and has no response.
+ * After one contradiction, the function's successes and refusals that follow a 5xx status are suspect too, because it
+ * probably mishandles those errors as well. A 5xx status alone proves nothing, since a server may give it any meaning.
  *
- * A function that has done so once also handles other errors that way. So its successes and refusals after a status
- * from 500 on are then suspect too. Alone, such a status proves nothing, because a server may give it any meaning.
- *
- * The history is also wrong if it has one call where a driver has sent two (../driver-retries.ts).
+ * This file also reports calls that a driver has sent twice (../driver-retries.ts).
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, equal } from '../../base/json.ts';
@@ -31,7 +30,7 @@ import { isRead, withoutFinalMark } from '../../history/reads.ts';
 import type { OperationLog } from './operation-log.ts';
 
 /** The first successes of a function show which of its requests decide an operation. */
-const SUCCESSES_STUDIED = 100;
+const SUCCESSES_SAMPLED = 100;
 
 const REMEDIES = {
   ok: 'Await each request and let its error propagate from the function, so that the outcome is recorded as unknown.',
@@ -73,23 +72,26 @@ export class MisreportDetector {
     const { operation } = log;
     const exchanges = withoutRedirects(log.exchanges);
     if (completion.type === 'info' || operation === undefined || exchanges.length === 0) return;
-    const known = getOrInsert(this.#functions, f, () => ({
+    const record = getOrInsert(this.#functions, f, () => ({
       code,
       successes: 0,
       deciding: new Set<string>(),
       suspects: { ok: [], fail: [] },
     }));
     if (completion.type === 'fail') {
-      const write = findOpenWrite(exchanges);
+      const write = findUnconfirmedWrite(exchanges);
       if (write !== undefined && log.omitted === 0)
-        known.suspects.fail.push({ operation, contradiction: hasResponse(write) ? undefined : { ...write } });
+        record.suspects.fail.push({
+          operation,
+          contradiction: hasResponse(write) ? undefined : { ...write },
+        });
     } else if (exchanges.some(hasProperResponse)) {
-      if (known.successes++ < SUCCESSES_STUDIED) noteDecidingRequest(known, exchanges);
+      if (record.successes++ < SUCCESSES_SAMPLED) noteDecidingRequest(record, exchanges);
     } else if (log.omitted === 0 && !hasData(completion.value, value)) {
       const haveAllFailed = exchanges.every(
         (exchange) => exchange.error !== undefined && !hasResponse(exchange),
       );
-      known.suspects.ok.push({ operation, contradiction: haveAllFailed ? exchanges.at(-1) : undefined });
+      record.suspects.ok.push({ operation, contradiction: haveAllFailed ? exchanges.at(-1) : undefined });
     }
   }
 
@@ -117,30 +119,30 @@ export class MisreportDetector {
   }
 
   #listFalseOutcomes(readHistory: () => History): Misreport[] {
-    return [...this.#functions].flatMap(([f, known]) =>
+    return [...this.#functions].flatMap(([f, record]) =>
       (['ok', 'fail'] as const).flatMap((type) => {
-        if (known.suspects[type].every(({ contradiction }) => contradiction === undefined)) return [];
-        return this.#buildMisreport(f, known, type, readHistory()) ?? [];
+        if (record.suspects[type].every(({ contradiction }) => contradiction === undefined)) return [];
+        return this.#buildMisreport(f, record, type, readHistory()) ?? [];
       }),
     );
   }
 
   #buildMisreport(
     f: string,
-    known: ClientFunction,
+    record: ClientFunction,
     type: 'ok' | 'fail',
     history: History,
   ): Misreport | undefined {
     // The harness may have given up on the operation before the function ended.
     const calls = callsAt(
-      known.suspects[type].map(({ operation }) => operation),
+      record.suspects[type].map(({ operation }) => operation),
       history,
     ).filter(({ completion }) => completion?.type === type);
     const recorded = new Set(calls.map(({ invoke }) => invoke.index));
-    const suspects = known.suspects[type].filter(({ operation }) => recorded.has(operation));
+    const suspects = record.suspects[type].filter(({ operation }) => recorded.has(operation));
     const cached = type === 'ok' ? this.#findCachedResults(f, recorded, history) : new Set();
     const isDeciding = (exchange: Exchange): boolean =>
-      type === 'ok' || known.deciding.has(nameRequest(exchange));
+      type === 'ok' || record.deciding.has(nameRequest(exchange));
     // A timeout shows the mistake more plainly than a lost connection does.
     const isTimeout = ({ contradiction }: Suspect): boolean =>
       /^no answer|time/i.test(contradiction?.error ?? '');
@@ -155,7 +157,8 @@ export class MisreportDetector {
       ? this.#signatures[f]
       : { value: undefined, returns: undefined };
     const [{ invoke }] = callsAt([first.operation], history);
-    // A poll may return nothing after a timeout, and a read that timed out may count as refused.
+    // Some contradictions are legitimate: a poll may return nothing after a timeout, and a read that timed out may
+    // count as refused. So only a success of a read or a plain write, or a refusal of a plain write, is always wrong.
     const isAlwaysWrong =
       type === 'ok'
         ? isRead(invoke) || (withoutFinalMark(invoke.value) !== null && returns === undefined)
@@ -166,7 +169,7 @@ export class MisreportDetector {
       // In another protocol, the bytes may have been a handshake, or a driver may have sent them again unseen.
       isCertain: isAlwaysWrong && first.contradiction.traffic === undefined,
       sentence:
-        `The client's function "${f}"${atFunction(known.code)} reported ${reported}: ` +
+        `The client's function "${f}"${atFunction(record.code)} reported ${reported}: ` +
         `${describeExchange(first.contradiction)}.`,
       remedy: REMEDIES[type],
     };
@@ -200,7 +203,7 @@ function hasProperResponse(exchange: Exchange): boolean {
 }
 
 /** The last exchange, if it may have written, has no proper response, and follows no successful write. */
-function findOpenWrite(exchanges: readonly Exchange[]): Exchange | undefined {
+function findUnconfirmedWrite(exchanges: readonly Exchange[]): Exchange | undefined {
   const last = exchanges.findLast(({ isSent }) => isSent);
   if (last === undefined || !mayHaveWritten(last) || hasProperResponse(last)) return undefined;
   return countAcceptedWrites(exchanges) === 0 ? last : undefined;

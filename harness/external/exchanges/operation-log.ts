@@ -25,7 +25,7 @@ export class OperationLog {
   readonly node: string | undefined;
   readonly exchanges: OpenExchange[] = [];
   omitted = 0;
-  /** Each brings an exchange up to date whose changes no event announces. */
+  /** Run by `settle`. They update the exchanges whose changes no event announces, such as counts of received bytes. */
   readonly #updates: (() => void)[] = [];
 
   constructor(context: LogContext, operation?: number, node?: string) {
@@ -52,7 +52,8 @@ export class OperationLog {
       isSent: false,
       traffic: undefined,
     };
-    if (this.exchanges.push(exchange) > EXCHANGES_MAX) {
+    this.exchanges.push(exchange);
+    if (this.exchanges.length > EXCHANGES_MAX) {
       this.exchanges.splice(EXCHANGES_MAX / 2, 1);
       this.omitted++;
     }

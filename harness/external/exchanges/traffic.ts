@@ -12,10 +12,10 @@ import { findVisit } from '../visit.ts';
 import type { OpenExchange, OperationLog } from './operation-log.ts';
 
 /** The sockets that carry HTTP/1, whose requests http.ts records. */
-const ignored = new WeakSet<Socket>();
+const httpSockets = new WeakSet<Socket>();
 
 export function ignoreSocket(socket: Socket): void {
-  ignored.add(socket);
+  httpSockets.add(socket);
 }
 
 export function joinAddress(host: string, port: number): string {
@@ -23,7 +23,7 @@ export function joinAddress(host: string, port: number): string {
 }
 
 /** The part of a socket's traffic that belongs to one operation. */
-interface Share {
+interface OperationTraffic {
   readonly log: OperationLog;
   readonly exchange: OpenExchange;
   readonly traffic: { sent: number; received: number; roundTrips: number };
@@ -35,7 +35,7 @@ export class SocketTraffic {
   readonly #socket: Socket;
   /** The address that was dialled last, by name and by number. */
   #addresses: readonly string[] = ['a socket without a port'];
-  #share: Share | undefined;
+  #current: OperationTraffic | undefined;
   /** The socket's counters when its client's latest operation began. */
   #before = { written: 0, read: 0 };
 
@@ -44,7 +44,7 @@ export class SocketTraffic {
   }
 
   get carriesHttp(): boolean {
-    return ignored.has(this.#socket);
+    return httpSockets.has(this.#socket);
   }
 
   get hasWrittenSinceStart(): boolean {
@@ -55,7 +55,7 @@ export class SocketTraffic {
   dial(address: string, name: string | undefined, port: number): void {
     this.#addresses = [name ?? address, address].map((host) => joinAddress(host, port));
     // A driver may write before the socket has dialled.
-    const { log, exchange } = this.#share ?? {};
+    const { log, exchange } = this.#current ?? {};
     if (log === undefined || exchange?.isSent !== false) return;
     const dialled = chooseAddress(log, this.#addresses);
     exchange.node = log.context.findNode(dialled);
@@ -65,17 +65,17 @@ export class SocketTraffic {
   write(bytes: number): void {
     const log = findVisit()?.log;
     if (log === undefined) return;
-    if (this.#share?.log !== log) this.#share = this.#beginShare(log);
-    const share = this.#share;
-    const isAnswered = this.#countReceived(share) > 0;
-    if (isAnswered || share.traffic.roundTrips === 0) share.traffic.roundTrips++;
-    share.traffic.sent += bytes;
+    if (this.#current?.log !== log) this.#current = this.#beginOperation(log);
+    const current = this.#current;
+    const isAnswered = this.#countReceived(current) > 0;
+    if (isAnswered || current.traffic.roundTrips === 0) current.traffic.roundTrips++;
+    current.traffic.sent += bytes;
   }
 
   close(): void {
-    const share = this.#share;
-    if (share === undefined || this.#countReceived(share) > 0 || share.traffic.received > 0) return;
-    share.log.end(share.exchange, this.#socket.errored?.message ?? 'the connection closed');
+    const current = this.#current;
+    if (current === undefined || this.#countReceived(current) > 0 || current.traffic.received > 0) return;
+    current.log.end(current.exchange, this.#socket.errored?.message ?? 'the connection closed');
   }
 
   markStart(): void {
@@ -91,22 +91,22 @@ export class SocketTraffic {
       : undefined;
   }
 
-  #beginShare(log: OperationLog): Share {
+  #beginOperation(log: OperationLog): OperationTraffic {
     const traffic = { sent: 0, received: 0, roundTrips: 0 };
     const exchange = beginTraffic(log, this.#addresses, traffic);
-    const share = { log, exchange, traffic, bytesRead: this.#socket.bytesRead };
+    const current = { log, exchange, traffic, bytesRead: this.#socket.bytesRead };
     // A socket buffers what is written before it has connected.
     if (this.#socket.connecting) this.#socket.once('connect', () => log.markSent(exchange));
     else log.markSent(exchange);
-    log.onReturn(() => this.#countReceived(share));
-    return share;
+    log.onReturn(() => this.#countReceived(current));
+    return current;
   }
 
   /** Returns the number of bytes that have arrived since the last call. */
-  #countReceived(share: Share): number {
-    const arrived = this.#socket.bytesRead - share.bytesRead;
-    share.bytesRead += arrived;
-    share.traffic.received += arrived;
+  #countReceived(current: OperationTraffic): number {
+    const arrived = this.#socket.bytesRead - current.bytesRead;
+    current.bytesRead += arrived;
+    current.traffic.received += arrived;
     return arrived;
   }
 }
@@ -119,7 +119,7 @@ export function addCountedTraffic(log: OperationLog, { addresses, sent, received
 function beginTraffic(
   log: OperationLog,
   addresses: readonly string[],
-  traffic: Share['traffic'],
+  traffic: OperationTraffic['traffic'],
 ): OpenExchange {
   return Object.assign(log.begin(chooseAddress(log, addresses)), { traffic });
 }

@@ -38,7 +38,7 @@ interface UnseenSuccesses {
   /** Those that ended without waiting for anything. */
   instant: number;
   /** Those that ended while all nodes were dead. */
-  amongDead: number;
+  whileAllDead: number;
 }
 
 export class ExchangeWatch implements LogContext {
@@ -48,16 +48,16 @@ export class ExchangeWatch implements LogContext {
   readonly #detector: MisreportDetector;
   readonly #sink: ExchangeSink | undefined;
   readonly #running = new Set<OperationLog>();
-  readonly #held: OperationLog[] = [];
+  readonly #finished: OperationLog[] = [];
   /** The nodes that operations were meant for. With fewer clients than nodes, those may not be all. */
   readonly #assigned = new Set<NodeId>();
   readonly #reached = new Set<NodeId>();
   /** The successes with a request to another node than their own, by the index of the invocation. */
   readonly #rerouted = new Set<number | undefined>();
   /** The addresses that got a request and belong to no node. */
-  readonly #foreign = new Set<string>();
-  readonly #unseen: UnseenSuccesses = { operations: [], instant: 0, amongDead: 0 };
-  readonly #startsUnseen = new WeakMap<
+  readonly #foreignAddresses = new Set<string>();
+  readonly #unseenSuccesses: UnseenSuccesses = { operations: [], instant: 0, whileAllDead: 0 };
+  readonly #unseenStarts = new WeakMap<
     OperationLog,
     { readonly isInstant: () => boolean; readonly wereAllDead: boolean }
   >();
@@ -74,7 +74,7 @@ export class ExchangeWatch implements LogContext {
   }
 
   noteSent({ node, address = '' }: Exchange): void {
-    if (node === undefined) this.#foreign.add(address);
+    if (node === undefined) this.#foreignAddresses.add(address);
     else this.#reached.add(node);
   }
 
@@ -85,7 +85,7 @@ export class ExchangeWatch implements LogContext {
     this.#operations++;
     if (this.#sink !== undefined && operation !== undefined) this.#running.add(log);
     if (this.#reached.size === 0)
-      this.#startsUnseen.set(log, { isInstant: this.#startInstantTest(), wereAllDead: this.#areAllDead() });
+      this.#unseenStarts.set(log, { isInstant: this.#startInstantTest(), wereAllDead: this.#areAllDead() });
     return log;
   }
 
@@ -96,8 +96,9 @@ export class ExchangeWatch implements LogContext {
     if (completion?.type !== 'ok') this.#hasFailure = true;
     else if (this.#reached.size === 0) this.#addUnseen(log);
     else if (log.exchanges.some(({ node }) => node !== log.node)) this.#rerouted.add(log.operation);
-    if (this.#running.delete(log) && this.#held.push(log) >= 2 * LOGS_HELD)
-      this.#store(this.#held.splice(0, LOGS_HELD));
+    if (!this.#running.delete(log)) return;
+    this.#finished.push(log);
+    if (this.#finished.length >= 2 * LOGS_HELD) this.#store(this.#finished.splice(0, LOGS_HELD));
   }
 
   /** @param operation the history's index of an invocation that has succeeded */
@@ -112,7 +113,7 @@ export class ExchangeWatch implements LogContext {
 
   /** Stores the remaining logs, with those of the functions that have never ended. */
   flush(): void {
-    this.#store([...this.#held.splice(0), ...this.#running]);
+    this.#store([...this.#finished.splice(0), ...this.#running]);
     this.#running.clear();
   }
 
@@ -144,21 +145,25 @@ export class ExchangeWatch implements LogContext {
   }
 
   #addUnseen(log: OperationLog): void {
-    const start = this.#startsUnseen.get(log);
+    const start = this.#unseenStarts.get(log);
     if (start === undefined || log.operation === undefined) return;
-    this.#unseen.operations.push(log.operation);
+    this.#unseenSuccesses.operations.push(log.operation);
     if (this.#system.entries.some((node) => this.#system.isKilled(node))) this.#hasSuccessDuringKill = true;
-    if (start.isInstant()) this.#unseen.instant++;
-    if (start.wereAllDead && this.#areAllDead()) this.#unseen.amongDead++;
+    if (start.isInstant()) this.#unseenSuccesses.instant++;
+    if (start.wereAllDead && this.#areAllDead()) this.#unseenSuccesses.whileAllDead++;
   }
 
-  /** A native driver or a child process sends unseen, so the lack of requests alone proves nothing. */
+  /**
+   * Reports a client that never talks to the cluster. Requests of native drivers and child processes are not recorded,
+   * so this needs further proof: a success while all nodes were dead, or a majority of instant successes.
+   */
   #findUntouchedCluster(): Misreport | undefined {
-    const { operations, instant, amongDead } = this.#unseen;
-    if (this.#reached.size > 0 || (amongDead === 0 && 2 * instant <= operations.length)) return undefined;
+    const { operations, instant, whileAllDead } = this.#unseenSuccesses;
+    const isProven = whileAllDead > 0 || instant > operations.length / 2;
+    if (this.#reached.size > 0 || !isProven) return undefined;
     const proof =
-      amongDead > 0
-        ? `${plural(amongDead, 'operation')} succeeded while all nodes were dead`
+      whileAllDead > 0
+        ? `${plural(whileAllDead, 'operation')} succeeded while all nodes were dead`
         : `${plural(instant, 'operation')} succeeded without waiting for anything`;
     return {
       operations,
@@ -170,10 +175,12 @@ export class ExchangeWatch implements LogContext {
   }
 
   #describeForeign(): string {
-    return this.#foreign.size === 0 ? '' : ` (the requests went to ${listFew([...this.#foreign])})`;
+    return this.#foreignAddresses.size === 0
+      ? ''
+      : ` (the requests went to ${listFew([...this.#foreignAddresses])})`;
   }
 
-  /** A client whose requests cannot be seen shows by its errors that it depends on the cluster. */
+  /** When no request was recorded, only a failed operation shows that the client depends on the cluster. */
   #judgeUnseenClient(): Partial<ExchangeFindings> {
     const unseen = `No request was seen to reach a node${this.#describeForeign()}`;
     if (this.#hasFailure || !this.#hasSuccessDuringKill)
@@ -186,7 +193,7 @@ export class ExchangeWatch implements LogContext {
   #judgeUnreachedNodes(hasLeader: boolean): Partial<ExchangeFindings> {
     const unreached = this.#system.entries.filter((node) => !this.#reached.has(node));
     // A foreign address may lead to any node.
-    if (unreached.length === 0 || this.#foreign.size > 0) return {};
+    if (unreached.length === 0 || this.#foreignAddresses.size > 0) return {};
     const finding =
       `Some nodes got no request: ${formatList(unreached)}. ` +
       `The client sent everything to ${formatList([...this.#reached].sort())}.`;

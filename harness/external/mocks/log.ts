@@ -16,11 +16,11 @@ const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 const IDEMPOTENT_METHODS = ['PUT', 'DELETE'];
 const IDEMPOTENCY_HEADERS = ['idempotency-key', 'x-idempotency-key', 'paypal-request-id'];
 
-interface Effect {
+interface LoggedCall {
   readonly change?: Change;
   /** The route and the idempotency key. */
   readonly identity?: string | undefined;
-  /** Of a PUT or DELETE: what a repetition has in common with it. */
+  /** The method, path, query and body of a PUT or DELETE. Calls with equal content count as one change. */
   readonly content?: string | undefined;
 }
 
@@ -30,10 +30,12 @@ export function findIdempotencyKey(headers: ReceivedRequest['headers']): string 
 
 export function openMockLog({ name, address }: DatabaseAddress): Promise<ServiceLog> {
   const client = new HttpClient();
-  const inTurn = oneAtATime();
-  /** One for each call that the mock knows, so that both count alike. Some calls have no effect. */
-  const effects: Effect[] = [];
-  /** Those of the calls with an idempotency key. A provider carries out only the first, whatever the bodies. */
+  const serially = oneAtATime();
+  /**
+   * One entry for each call that the mock has received, so that positions match. Reads and retries have no `change`.
+   */
+  const loggedCalls: LoggedCall[] = [];
+  /** The identities seen so far. A real provider carries out only the first call with an idempotency key. */
   const identities = new Set<string | undefined>();
 
   async function send(method: string, position: number, body = ''): Promise<ReceivedRequest[]> {
@@ -60,12 +62,12 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
     const table = `${method} ${toRoute(path)}`;
     const identity = idempotencyKey === undefined ? undefined : `${table} ${idempotencyKey}`;
     if (READING_METHODS.includes(method) || identities.has(identity)) {
-      effects.push({});
+      loggedCalls.push({});
       return;
     }
     if (identity !== undefined) identities.add(identity);
     const content = IDEMPOTENT_METHODS.includes(method) ? canonical([method, call]) : undefined;
-    effects.push({
+    loggedCalls.push({
       identity,
       content,
       change: { kind: 'call', service: name, table, key: [], before: null, after },
@@ -73,31 +75,31 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
   }
 
   const mark = (): Promise<number> =>
-    inTurn(async () => {
-      for (const request of await send('GET', effects.length)) add(request);
-      return effects.length;
+    serially(async () => {
+      for (const request of await send('GET', loggedCalls.length)) add(request);
+      return loggedCalls.length;
     });
 
   return Promise.resolve({
     mark,
-    read: (since) => mark().then((end) => listChanges(effects.slice(since, end))),
+    read: (since) => mark().then((end) => listChanges(loggedCalls.slice(since, end))),
     undo: (to) =>
-      inTurn(async () => {
+      serially(async () => {
         await send('DELETE', to);
-        for (const { identity } of effects.splice(to)) identities.delete(identity);
+        for (const { identity } of loggedCalls.splice(to)) identities.delete(identity);
       }),
     async prepareRedo(since) {
-      const calls = await inTurn(() => send('GET', since));
+      const calls = await serially(() => send('GET', since));
       return async () => {
-        await inTurn(() => send('POST', since, JSON.stringify(calls)));
+        await serially(() => send('POST', since, JSON.stringify(calls)));
       };
     },
     close: () => asPromise(() => client.close()),
   });
 }
 
-/** A PUT or DELETE from before the position hides no later one, because another call may have reversed it. */
-function listChanges(effects: readonly Effect[]): Change[] {
-  const alike = Map.groupBy(effects, (effect) => effect.content ?? effect);
-  return [...alike.values()].flatMap(([{ change }]) => change ?? []);
+/** Merges repeated PUTs and DELETEs, but only within this range: another call may have reversed an earlier one. */
+function listChanges(loggedCalls: readonly LoggedCall[]): Change[] {
+  const repetitions = Map.groupBy(loggedCalls, (logged) => logged.content ?? logged);
+  return [...repetitions.values()].flatMap(([{ change }]) => change ?? []);
 }

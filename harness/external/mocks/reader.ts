@@ -1,18 +1,20 @@
-/** How an invariant reads what an `httpMock` has received. The list only grows, so a look fetches only its new end. */
+/**
+ * Reads for an invariant what an `httpMock` has received. The list only grows, so each read fetches only the new part.
+ */
 import { messageOf } from '../../base/errors.ts';
 import { HttpClient } from '../http/client.ts';
 import { type Reader, type ReaderOptions, type Readers, Unreachable } from '../../databases/reader.ts';
 import { RECEIVED_PATH, type ReceivedRequest } from '../../databases/http/received.ts';
 
-interface Lessons {
+interface Cache {
   received?: readonly ReceivedRequest[];
 }
 
-type Options = ReaderOptions & { readonly lessons: Lessons };
+type Options = ReaderOptions & { readonly cache: Cache };
 
 export function createMockReaders(): Readers {
-  let lessons: Lessons = {};
-  return { create: (options) => new MockReader({ ...options, lessons }), forget: () => (lessons = {}) };
+  let cache: Cache = {};
+  return { create: (options) => new MockReader({ ...options, cache }), forget: () => (cache = {}) };
 }
 
 class MockReader implements Reader {
@@ -45,18 +47,18 @@ class MockReader implements Reader {
   }
 
   async #fetch(): Promise<readonly ReceivedRequest[]> {
-    const { address, lessons, timeoutMs } = this.#options;
-    const { received: known = [] } = lessons;
+    const { address, cache, timeoutMs } = this.#options;
+    const { received: known = [] } = cache;
     const client = new HttpClient();
     try {
       const { get } = client.to(() => ({ address, dial: address }), performance.now() + timeoutMs);
-      lessons.received = known.concat(await get<ReceivedRequest[]>('', `${RECEIVED_PATH}${known.length}`));
+      cache.received = known.concat(await get<ReceivedRequest[]>('', `${RECEIVED_PATH}${known.length}`));
     } catch (error) {
       throw new Unreachable(messageOf(error), { cause: error });
     } finally {
       client.close();
     }
-    this.digests.push(`${lessons.received.length} requests`);
-    return lessons.received;
+    this.digests.push(`${cache.received.length} requests`);
+    return cache.received;
   }
 }

@@ -17,7 +17,7 @@ export function isFile(path: string): boolean {
 /**
  * A missing source leaves the target empty.
  *
- * @param owner takes a directory's files over, and others lose their access: PostgreSQL insists on that
+ * @param owner becomes the owner of a directory's files, and other users lose their access, as PostgreSQL requires
  */
 export async function copyInto(
   container: Docker.Container,
@@ -27,7 +27,7 @@ export async function copyInto(
   if (!existsSync(source)) return;
   const real = realpathSync(source);
   const name = target.slice(1);
-  const handOver = (entry: WriteEntry): void => {
+  const changeOwner = (entry: WriteEntry): void => {
     if (owner !== undefined) Object.assign(entry, owner, { mode: (entry.mode ?? 0) & ~0o077 });
   };
   const archive = Readable.from(
@@ -35,7 +35,7 @@ export async function copyInto(
       ? create({ cwd: dirname(real), onWriteEntry: (entry) => void (entry.path = name) }, [
           `./${basename(real)}`,
         ])
-      : create({ cwd: real, prefix: name, onWriteEntry: handOver }, ['.']),
+      : create({ cwd: real, prefix: name, onWriteEntry: changeOwner }, ['.']),
   );
   try {
     // Unpacks at the root. Unpacking at the target would lose the mode and owner of the directory itself.

@@ -71,34 +71,35 @@ export class Pods implements Deployment {
   readonly #launchMs: number;
   readonly #holders = new Map<NodeId, Holder>();
   /** The holders that have the barrier's rules. */
-  readonly #closedHolders = new Map<NodeId, Holder>();
+  readonly #holdersWithBarrier = new Map<NodeId, Holder>();
   readonly #upgradeImages = new Map<NodeId, string>();
   readonly #pods = new Map<NodeId, Pod>();
   /** Present if the test has mounted disks on this machine. */
   #marks: RunMarks | undefined;
   /** The ports of the host and the subnet that this test cannot share. */
-  readonly #exclusive: readonly string[];
+  readonly #exclusiveResources: readonly string[];
   /** True from the start of a test with faults of the links, until a packet between two nodes was seen. */
   #isCountingTraffic = false;
   #baseImage: string | undefined;
-  #endTurn: (() => void) | undefined;
+  #releaseResources: (() => void) | undefined;
 
   readonly links: Parts['links'] = {
     cut: (links) => {
       this.#noteLinks('cut', links, true);
-      return this.#atEach('to', links, (holder, senders) => holder.cut(senders));
+      return this.#forEachHolder('to', links, (holder, senders) => holder.cut(senders));
     },
     heal: (links) => {
       this.#noteLinks('cut', links, false);
-      return this.#atEach('to', links, (holder, senders) => holder.heal(senders));
+      return this.#forEachHolder('to', links, (holder, senders) => holder.heal(senders));
     },
     shape: (links, shape) => {
       this.#noteLinks('disturbed', links, Object.keys(shape).length > 0);
-      return this.#atEach('from', links, (holder, peers) => holder.agent.call('shape', peers, shape));
+      return this.#forEachHolder('from', links, (holder, peers) => holder.agent.call('shape', peers, shape));
     },
     reset: (links) => {
+      // A reset is a fault that begins and ends at once.
       for (const isInForce of [true, false]) this.#noteLinks('reset', links, isInForce);
-      return this.#atEach('from', links, (holder, peers) => holder.reset(peers));
+      return this.#forEachHolder('from', links, (holder, peers) => holder.reset(peers));
     },
   };
 
@@ -129,7 +130,7 @@ export class Pods implements Deployment {
     this.#site = site;
     this.#run = new EngineRun(plan, options);
     this.#launchMs = options.readyTimeoutMs ?? LAUNCH_MS;
-    this.#exclusive = [
+    this.#exclusiveResources = [
       ...(pods.at(0)?.hostPorts ?? []).flatMap(({ isNeeded, outer }) => (isNeeded ? `port ${outer}` : [])),
       ...(options.subnet === undefined ? [] : [`subnet ${options.subnet.cidr}`]),
     ];
@@ -167,7 +168,7 @@ export class Pods implements Deployment {
   }
 
   get isExclusive(): boolean {
-    return this.#exclusive.length > 0;
+    return this.#exclusiveResources.length > 0;
   }
 
   async start(): Promise<void> {
@@ -182,7 +183,7 @@ export class Pods implements Deployment {
         );
       images.set(id, await ensureUserImage(this.#run.engine, image, { progress, signal }));
     });
-    this.#endTurn = await awaitTurn(this.#exclusive, { progress, signal: stopped });
+    this.#releaseResources = await awaitTurn(this.#exclusiveResources, { progress, signal: stopped });
     const infra = await this.#run.prepare(stopped);
     this.#baseImage = infra.image;
     progress(`containers for each node on network ${infra.network.cidr}`);
@@ -205,13 +206,16 @@ export class Pods implements Deployment {
 
   async reportRefusals(): Promise<void> {
     await settleAll(
-      [...this.#closedHolders].map(async ([node, holder]) => {
+      [...this.#holdersWithBarrier].map(async ([node, holder]) => {
         for (const port of await holder.listRefusedPorts()) this.#site.findBarrier()?.refusePort(node, port);
       }),
     );
   }
 
-  /** Nodes that send nothing at all are independent, and a cut between them is as real as any other. */
+  /**
+   * Reports a link fault that met no traffic because the nodes talk through something else, such as a bystander. If
+   * they send nothing at all, they are independent, and the fault counts.
+   */
   async findLinkMiss(): Promise<Miss | undefined> {
     if (!this.#isCountingTraffic) return undefined;
     const { nodes } = this.#plan;
@@ -258,14 +262,14 @@ export class Pods implements Deployment {
   async reinstall(node: NodeId, stage: Stage): Promise<void> {
     const { plan } = this.#pod(node);
     const ips = new Map([...this.#holders].map(([id, { ip }]) => [id, ip]));
-    const next = {
+    const nextPlan = {
       ...plan,
       inside: plan.spec.container(ips, stage),
       image: (stage.isUpgraded ? this.#upgradeImages.get(node) : undefined) ?? plan.image,
       generation: (plan.generation ?? 0) + 1,
     };
     // Probes may still be asking about the old container, so it is only removed with the run.
-    await this.power.inTurn(node, async () => void this.#pods.set(node, await Pod.make(next, new Set())));
+    await this.power.inTurn(node, async () => void this.#pods.set(node, await Pod.make(nextPlan, new Set())));
   }
 
   pause(node: NodeId): Promise<void> {
@@ -309,11 +313,11 @@ export class Pods implements Deployment {
   }
 
   async stop(): Promise<void> {
-    this.#closedHolders.clear();
+    this.#holdersWithBarrier.clear();
     for (const holder of this.#holders.values()) holder.close();
     await this.power.idle();
     await this.#run.remove().finally(() => {
-      this.#endTurn?.();
+      this.#releaseResources?.();
       this.#marks?.remove();
     });
   }
@@ -364,7 +368,7 @@ export class Pods implements Deployment {
     const script = await bundleScript(moduleBeside(import.meta.url, './agent/agent-main'));
     // Two containers that fill the same volume at once would conflict.
     const enqueue = oneAtATime();
-    const filled = new Set<string>();
+    const filledVolumes = new Set<string>();
     await allOrAbort(this.#specs, stopped, async (spec, signal) => {
       const { id } = spec;
       const isNode = nodes.includes(id);
@@ -395,7 +399,7 @@ export class Pods implements Deployment {
       };
       const made = enqueue(async () => {
         signal.throwIfAborted();
-        this.#pods.set(id, await Pod.make(plan, filled));
+        this.#pods.set(id, await Pod.make(plan, filledVolumes));
       });
       const hasAgent = isNode || findRole(this.#roles, id)?.spec.protocol !== undefined;
       await settleAll(
@@ -407,6 +411,7 @@ export class Pods implements Deployment {
   async #proxyStatements(): Promise<void> {
     const { callers = [], services = [] } = splitApplication(this.#roles) ?? {};
     const peers = callers.map((node) => requireNode(this.#holders, node).ip);
+    // The proxy takes the next free port below the agent's.
     const port = this.#findFreePort(this.#findFreePort(AGENT_PORT) - 1);
     for (const node of services) {
       const wire = findRole(this.#roles, node)?.spec.protocol ?? 'bytes';
@@ -423,7 +428,7 @@ export class Pods implements Deployment {
     await settleAll(
       holders.map(async ([id, holder]) => {
         await holder.closePorts(ports);
-        this.#closedHolders.set(id, holder);
+        this.#holdersWithBarrier.set(id, holder);
       }),
     );
   }
@@ -451,7 +456,7 @@ export class Pods implements Deployment {
   }
 
   /** Runs work on the holder at one end of each link, and passes it the addresses of the other ends. */
-  #atEach(
+  #forEachHolder(
     end: keyof Link,
     links: readonly Link[],
     work: (holder: Holder, others: readonly string[]) => Promise<void>,

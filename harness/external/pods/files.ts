@@ -24,11 +24,11 @@ export async function furnish(
   data?: string,
   initialData?: string,
 ): Promise<void> {
-  const { Config, HostConfig } = await container.ask('inspect', (made) => made.inspect());
+  const { Config, HostConfig } = await container.ask('inspect', (handle) => handle.inspect());
   const owner = await resolveOwner(container, Config.User);
   if (data !== undefined && initialData !== undefined)
-    await container.askPatiently('write the data of', (made) =>
-      copyInto(made, { source: initialData, target: data }, owner),
+    await container.askPatiently('write the data of', (handle) =>
+      copyInto(handle, { source: initialData, target: data }, owner),
     );
   const entries: TarEntry[] = [];
   // Keep the image's owner for root: it can write anywhere, and its entry point may switch to that owner.
@@ -41,8 +41,8 @@ export async function furnish(
     entries.push({ path, content, mode: isScript ? 0o755 : 0o644, ...owner, ...permissions?.[path] });
   }
   if (entries.length === 0) return;
-  await container.askPatiently('write files of', (made) =>
-    made.putArchive(packEntries(entries), { path: '/', noOverwriteDirNonDir: true }),
+  await container.askPatiently('write files of', (handle) =>
+    handle.putArchive(packEntries(entries), { path: '/', noOverwriteDirNonDir: true }),
   );
 }
 
@@ -62,8 +62,8 @@ async function findEntry(container: Container, table: string, key: string): Prom
 }
 
 export function readText(container: Container, path: string): Promise<string> {
-  return container.askPatiently(`read ${path} in`, async (made) => {
-    const archive = await buffer(await made.getArchive({ path }));
+  return container.askPatiently(`read ${path} in`, async (handle) => {
+    const archive = await buffer(await handle.getArchive({ path }));
     return Array.from(entriesSync(archive), (entry) => entry.text()).join('');
   });
 }
@@ -71,8 +71,8 @@ export function readText(container: Container, path: string): Promise<string> {
 /** Undefined if the container has nothing at this path. */
 function readMode(container: Container, path: string): Promise<number | undefined> {
   return container
-    .ask(`look for ${path} in`, async (made) => {
-      const { headers } = ((await made.infoArchive({ path })) as IncomingMessage).resume();
+    .ask(`look for ${path} in`, async (handle) => {
+      const { headers } = ((await handle.infoArchive({ path })) as IncomingMessage).resume();
       const stat = Buffer.from(String(headers['x-docker-container-path-stat']), 'base64').toString();
       return (JSON.parse(stat) as { mode: number }).mode & 0o777;
     })

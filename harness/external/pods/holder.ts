@@ -48,7 +48,7 @@ export function namesOf({ id, hostname = id, aliases = [] }: PodSpec): string[] 
   return [...new Set([hostname, id, ...aliases])];
 }
 
-const listOwnHostPorts = ({ id, hostPorts = [] }: PodSpec): HostPort[] =>
+const listHostPorts = ({ id, hostPorts = [] }: PodSpec): HostPort[] =>
   hostPorts.filter(({ pod }) => pod === id);
 
 /** `host:port` for each named port. */
@@ -77,7 +77,7 @@ export class Holder {
   static async start(plan: HolderPlan): Promise<Holder> {
     const { pod, infra, hosts } = plan;
     const { hostPorts = [], extraHosts = [] } = pod;
-    const taken = new Set(await findTakenPorts(listOwnHostPorts(pod)));
+    const taken = new Set(await findTakenPorts(listHostPorts(pod)));
     const holder = await Holder.#publish(plan, taken);
     const script = createRedirectScript(hostPorts, infra.network.gateway, [...extraHosts, ...hosts]);
     if (script !== undefined) await holder.#run(script);
@@ -95,18 +95,18 @@ export class Holder {
     };
     return onFreePorts(`Node ${pod.id}`, { ...infra.published, pickPort }, ports.length, async (free) => {
       const bindings = new Map(ports.map((port, index) => [port, free[index]]));
-      const fixed = listOwnHostPorts(pod).filter((port) => port.isAdvertised && !taken.has(port));
-      const options = describeHolder(plan, bindings, fixed);
+      const advertisedPorts = listHostPorts(pod).filter((port) => port.isAdvertised && !taken.has(port));
+      const options = describeHolder(plan, bindings, advertisedPorts);
       const container = await Container.make(infra.engine, `the pod of ${pod.id}`, options);
       try {
         await container.start();
       } catch (error) {
         await container.remove();
-        const contested = fixed.find(({ outer }) => outer === findConflictingPort(error));
-        if (contested !== undefined) {
-          if (contested.isNeeded) throw portIsTaken(contested);
+        const conflicting = advertisedPorts.find(({ outer }) => outer === findConflictingPort(error));
+        if (conflicting !== undefined) {
+          if (conflicting.isNeeded) throw portIsTaken(conflicting);
           // Another test of this compose file came first, and may hold each optional port. The retry leaves them out.
-          for (const port of fixed) if (!port.isNeeded) taken.add(port);
+          for (const port of advertisedPorts) if (!port.isNeeded) taken.add(port);
         }
         if (!messageOf(error).includes(TUN_PATH)) throw error;
         throw new UsageError(
@@ -115,7 +115,7 @@ export class Holder {
           { cause: error },
         );
       }
-      return new Holder(plan, container, bindings, fixed);
+      return new Holder(plan, container, bindings, advertisedPorts);
     });
   }
 
@@ -123,7 +123,7 @@ export class Holder {
     plan: HolderPlan,
     container: Container,
     bindings: Bindings,
-    fixed: readonly HostPort[],
+    advertisedPorts: readonly HostPort[],
   ) {
     const { pod, ip, infra } = plan;
     this.#plan = plan;
@@ -132,7 +132,9 @@ export class Holder {
     this.addresses = {
       reach: addressesAt(infra.published.reachedAt, pod.ports, bindings),
       advertised: addressesAt(ip, pod.ports),
-      published: fixed.map(({ outer, loopback = infra.published.reachedAt }) => `${loopback}:${outer}`),
+      published: advertisedPorts.map(
+        ({ outer, loopback = infra.published.reachedAt }) => `${loopback}:${outer}`,
+      ),
     };
   }
 
@@ -188,6 +190,8 @@ export class Holder {
   /** Where the program has sent something, by the counters of `countTraffic`. */
   async readTraffic(): Promise<{ toPeers: boolean; elsewhere: boolean }> {
     const lines = await this.#run(`iptables -w 5 -vxnL ${TRAFFIC_CHAIN}`);
+    // A line begins with its packet count. The `multiport` rules count the agent's traffic, and `flags:` marks the rule
+    // for `--syn`.
     const used = lines.filter((line) => /^\s*[1-9]/.test(line) && !line.includes('multiport'));
     const isElsewhere = (line: string): boolean => line.includes('flags:');
     return { toPeers: !used.every(isElsewhere), elsewhere: used.some(isElsewhere) };
@@ -199,7 +203,10 @@ export class Holder {
     return this.#agent;
   }
 
-  /** Drops all packets from these addresses. The receiver drops them, because a rule at the sender fails `send`. */
+  /**
+   * Drops all packets from these addresses. The rule is at the receiver, because one at the sender would make `send`
+   * fail.
+   */
   cut(senders: readonly string[]): Promise<void> {
     for (const ip of senders) this.#blockedSenders.add(ip);
     return this.#applyCuts();
@@ -254,7 +261,7 @@ export class Holder {
 function describeHolder(
   plan: HolderPlan,
   bindings: Bindings,
-  fixed: readonly HostPort[],
+  advertisedPorts: readonly HostPort[],
 ): Docker.ContainerCreateOptions {
   const { pod, ip, hosts, hasDetour } = plan;
   const { runId, image, network, published } = plan.infra;
@@ -263,7 +270,7 @@ function describeHolder(
   const data = volume === undefined ? [] : [{ ...volumeMount(volume, DATA_DIRECTORY), ReadOnly: true }];
   const mappings = [
     ...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })),
-    ...fixed,
+    ...advertisedPorts,
   ];
   const byPort = <T>(value: (ports: typeof mappings) => T): Record<string, T> =>
     Object.fromEntries(

@@ -1,7 +1,9 @@
 /**
- * Keeps a test away from the user's own stack, which may run from the same compose file, on the same ports of the host.
- * A port that the test needs must be free, so tests take turns with it. Another port that is taken is closed to this
- * process's drivers. Inside the pods, all these ports lead to the pods of the test.
+ * Keeps a test away from the user's own stack, which may run from the same Compose file and use the same host ports.
+ *
+ * A test locks each host port that it needs, and fails if another program has it. If another program has an optional
+ * port, drivers in this process are prevented from connecting to it. Inside the pods, host ports are redirected to the
+ * test's own pods.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
@@ -15,9 +17,9 @@ import { UNTRACK_DETOUR } from './agent/detour.ts';
 import type { HostPort } from './spec.ts';
 
 export const HOST_NAME = 'host.docker.internal';
-const TURN_MS_MAX = 30 * 60_000;
+const LOCK_TIMEOUT_MS = 30 * 60_000;
 
-const ownAddresses = (): string[] =>
+const listLocalAddresses = (): string[] =>
   Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address));
 
 /**
@@ -36,7 +38,7 @@ export async function awaitTurn(
       const name = `splitbrain-${process.geteuid?.() ?? ''}-${resource.replaceAll(/\W/g, '-')}.lock`;
       const onWait = (owner: string): void =>
         progress(`waiting for process ${owner}, whose test is using ${resource}`);
-      held.push(await takeLock(join(tmpdir(), name), { timeoutMs: TURN_MS_MAX, onWait, signal }));
+      held.push(await takeLock(join(tmpdir(), name), { timeoutMs: LOCK_TIMEOUT_MS, onWait, signal }));
     }
     signal.throwIfAborted();
     return release;
@@ -67,7 +69,7 @@ export async function findTakenPorts(ports: readonly HostPort[]): Promise<HostPo
 
 /** Tries each address, because some systems let a program listen on one address while another listens on all. */
 async function isTaken({ outer: port, loopback }: HostPort): Promise<boolean> {
-  for (const host of loopback === undefined ? ['0.0.0.0', ...ownAddresses()] : [loopback]) {
+  for (const host of loopback === undefined ? ['0.0.0.0', ...listLocalAddresses()] : [loopback]) {
     if ((await tryListen(port, host))?.code === 'EADDRINUSE') return true;
   }
   return false;
@@ -75,7 +77,7 @@ async function isTaken({ outer: port, loopback }: HostPort): Promise<boolean> {
 
 /** Ends this process's connections to these ports before they carry a byte. The returned function stops that. */
 export function closeToDrivers(ports: readonly HostPort[]): () => void {
-  const localAddresses = ['0.0.0.0', '::', ...ownAddresses()];
+  const localAddresses = ['0.0.0.0', '::', ...listLocalAddresses()];
   const watch = (message: unknown): void => {
     const { socket } = message as { socket: Socket };
     socket.on('connectionAttempt', (ip: string, number: number) => {

@@ -47,22 +47,24 @@ const INSTALL = [
   'rm -rf /var/lib/apt/lists/*',
 ].join(' && ');
 
-/** Pulls and builds by abort signal. All pods of a cluster pass the same signal, so they share each. */
+/**
+ * The pulls and builds in progress. All pods of a cluster pass the same signal, so each image is prepared only once.
+ */
 const pendingImages = new WeakMap<AbortSignal, Map<string, Promise<string>>>();
 
 /** Returns the name of the image in this engine, and pulls or builds it if necessary. */
 export function ensureUserImage(engine: DockerEngine, image: PodImage, watch: BuildWatch): Promise<string> {
   const known = getOrInsert(pendingImages, watch.signal, () => new Map<string, Promise<string>>());
   return getOrInsert(known, JSON.stringify(image), () => {
-    if (typeof image === 'string') return fromRegistry(engine, image, watch);
+    if (typeof image === 'string') return pullIfMissing(engine, image, watch);
     if ('local' in image) return requireLocal(engine, image);
     return 'debian' in image
-      ? fromPackages(engine, image.debian, watch)
-      : fromDockerfile(engine, image, watch);
+      ? buildFromPackages(engine, image.debian, watch)
+      : buildFromDockerfile(engine, image, watch);
   });
 }
 
-async function fromRegistry(engine: DockerEngine, name: string, watch: BuildWatch): Promise<string> {
+async function pullIfMissing(engine: DockerEngine, name: string, watch: BuildWatch): Promise<string> {
   if (!(await hasNamedImage(engine, name))) await pullImage(engine, name, watch);
   return name;
 }
@@ -89,7 +91,7 @@ async function hasNamedImage(engine: DockerEngine, name: string): Promise<boolea
   });
 }
 
-async function fromPackages(
+async function buildFromPackages(
   engine: DockerEngine,
   names: readonly string[],
   watch: BuildWatch,
@@ -135,7 +137,7 @@ export function explainUnknownPackages(output: string): UsageError | undefined {
   );
 }
 
-async function fromDockerfile(
+async function buildFromDockerfile(
   engine: DockerEngine,
   { build: directory, dockerfile = 'Dockerfile', args = {}, target }: Extract<Image, { build: string }>,
   watch: BuildWatch,

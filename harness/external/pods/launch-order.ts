@@ -42,6 +42,7 @@ export function launchInOrder(
   }
   async function advance(pod: Pod, stage: Stage, signal: AbortSignal): Promise<void> {
     const { id, after = {} } = pod.plan.spec;
+    // To start, a pod waits for its dependencies. To become healthy or complete, it must have started.
     const needs = Object.entries(stage === 'started' ? after : { [id]: 'started' as const });
     await Promise.all(needs.map(([other, needed]) => reach(other, needed, signal)));
     signal.throwIfAborted();
@@ -64,7 +65,7 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
   for (let isFirst = true; ; isFirst = false) {
     const states = await Promise.all(jobs.map(({ program }) => program.state()));
     for (const { plan, program } of pods) {
-      if (program.crash?.comesBack !== false) continue;
+      if (program.crash === undefined || program.crash.comesBack) continue;
       const what = `${plan.spec.id} exited (${program.crash.ending}) before the test began`;
       throw options.explain({
         node: plan.spec.id,
@@ -75,7 +76,7 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
     const now = performance.now();
     const running = listIds(jobs.filter((_, index) => states[index] !== 'down'));
     const restarting = listIds(
-      pods.filter(({ program }) => now - (program.crash?.atMs ?? -Infinity) < STEADY_MS),
+      pods.filter(({ program }) => program.crash !== undefined && now - program.crash.atMs < STEADY_MS),
     );
     const awaited = [...new Set([...running, ...restarting])];
     if (awaited.length === 0 || now > deadline) return running.map(describeRunningJob);

@@ -42,7 +42,7 @@ export class Pod {
   readonly program: Program;
 
   /** @param filled the shared volumes that have their files already; this pod adds its own */
-  static async make(plan: PodPlan, filled: Set<string>): Promise<Pod> {
+  static async make(plan: PodPlan, filledVolumes: Set<string>): Promise<Pod> {
     const { infra, spec, inside } = plan;
     try {
       const container = await Container.make(
@@ -51,8 +51,8 @@ export class Pod {
         describePodContainer(plan),
       );
       for (const mount of spec.mounts ?? []) {
-        if (mount.type !== 'copy' || filled.has(mount.name)) continue;
-        if (!isFile(mount.source)) filled.add(mount.name);
+        if (mount.type !== 'copy' || filledVolumes.has(mount.name)) continue;
+        if (!isFile(mount.source)) filledVolumes.add(mount.name);
         await container.askPatiently(`copy ${mount.source} into`, (made) => copyInto(made, mount));
       }
       await furnish(container, inside, spec.data, spec.initialData);
@@ -151,7 +151,8 @@ export async function findHealthcheck({
     Shell?: string[];
   };
   const [form, ...words] = inside.healthcheck?.test ?? Healthcheck?.Test ?? [];
-  return form === 'CMD' ? words : form === 'CMD-SHELL' ? [...Shell, ...words] : undefined;
+  if (form === 'CMD') return words;
+  return form === 'CMD-SHELL' ? [...Shell, ...words] : undefined;
 }
 
 function explainFailedCheck(exitCode: number, output: string): string | undefined {

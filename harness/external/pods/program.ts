@@ -70,13 +70,13 @@ export class Program {
   /** Does nothing unless the program is down. Two faults may ask for the same start. */
   start(): Promise<void> {
     return this.#serially(async () => {
-      if ((await this.#settledState()) === 'down') await this.#begin();
+      if ((await this.#settledState()) === 'down') await this.#startAndFollow();
     });
   }
 
   /** Watches a container that is already running, and logs its output from the beginning. */
   adopt(): Promise<void> {
-    return this.#serially(() => this.#begin(true));
+    return this.#serially(() => this.#startAndFollow(true));
   }
 
   kill(): Promise<void> {
@@ -151,10 +151,10 @@ export class Program {
   }
 
   async #restartIfDue(): Promise<void> {
-    if (this.#isRestartDue && !this.#options.stopped.aborted) await this.#begin();
+    if (this.#isRestartDue && !this.#options.stopped.aborted) await this.#startAndFollow();
   }
 
-  async #begin(isRunning = false): Promise<void> {
+  async #startAndFollow(isRunning = false): Promise<void> {
     const { log, tty, assertions, stopped, onStart } = this.#options;
     this.#isKilled = false;
     this.#isRestartDue = false;
@@ -168,11 +168,11 @@ export class Program {
         (hasExited) => (stopped.aborted ? [] : assertions.source(hasExited)),
         assertions.isPolled,
       );
-    this.#incarnation = this.#inBackground(drained.then(() => this.#ended()));
+    this.#incarnation = this.#inBackground(drained.then(() => this.#handleExit()));
     onStart();
   }
 
-  async #ended(): Promise<void> {
+  async #handleExit(): Promise<void> {
     const { log, mayComplete, causeOfExit, causeOfRestart, stopped } = this.#options;
     const fault = causeOfExit();
     await log.assertions.read(true);
@@ -209,17 +209,17 @@ export class Program {
   }
 }
 
-/** Logs the output of the container's next incarnation, or with `logs` of its first. The stream closes at its exit. */
+/** Logs the container's output until its next exit. `drained` resolves when all of that output is in the log. */
 async function follow(
   container: Docker.Container,
   log: OutputLog,
   tty: boolean,
-  logs: boolean,
+  includesPastOutput: boolean,
 ): Promise<{ drained: Promise<unknown> }> {
   // dockerode's `attach` repeats its options in the body, which Podman passes on as the program's input.
   const { modem } = container as { modem: Docker['modem'] };
   const path = `/containers/${container.id}/attach?`;
-  const options = { stream: true, logs, stdout: true, stderr: true };
+  const options = { stream: true, logs: includesPastOutput, stdout: true, stderr: true };
   const request = { method: 'POST', path, options, hijack: true, file: Buffer.alloc(0), statusCodes: {} };
   const stream = (await promisify(modem.dial.bind(modem))(request)) as Duplex;
   letIdle(stream);

@@ -1,8 +1,7 @@
 /**
- * Builds a history from the entries of a file. Each format has its own parser, and all parsers hand their entries
- * over in one shape. The builder translates other names and forms (fields/translation.ts), sorts the entries if
- * necessary, reads their fields (fields/entry-fields.ts), and checks them against the rules for processes
- * (processes.ts). Records of whole calls take a way of their own (fields/call-records.ts).
+ * Builds a history from the entries that a format's parser hands over. It translates foreign names, sorts the entries
+ * if necessary, reads their fields, and checks the rules for processes (../processes.ts). Call records skip the last
+ * two steps, and go to fields/call-records.ts. README.md defines the terms.
  */
 import { UsageError } from '../../base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
@@ -50,16 +49,18 @@ export interface BuildOptions extends FormatOptions, TranslationOptions {
   readonly mayLackInvocations?: boolean;
   /** Whether the check depends on the order of each client's operations. Checks of transactions always do. */
   readonly needsClients?: boolean;
-  /** The process that keeps its own order where equal times let only one do so. */
+  /** The process whose order is kept in a tie; see fields/ties.ts. */
   readonly keptProcess?: number | 'all';
   /** Whether the last cell of a table without a final line end is known to be cut off. */
   readonly isCut?: boolean;
   readonly timeless?: boolean;
-  /** Lines that are no operations. */
+  /** Matches the lines that are not operations. */
   readonly skipLines?: RegExp;
 }
 
-/** What another reading of the file might decide otherwise. */
+/**
+ * Ambiguities in the file. If there are any, the caller may read it again with other options and compare the verdicts.
+ */
 export interface Doubts extends Readonly<Pick<Disorder, 'reversedLine' | 'tiedLine'>> {
   /** The last line, if it was read as it stands but may be cut off. */
   readonly cutLine: number | undefined;
@@ -96,8 +97,8 @@ export class HistoryBuilder {
   /** Whether entries have an index, so that sorting might help. */
   #isIndexed: boolean;
   #firstIndex = 0;
-  /** The latest index, once indices no longer match the positions of the entries. */
-  #strayIndex: number | undefined;
+  /** The latest index. Undefined as long as the indices count up by one without a gap. */
+  #irregularIndex: number | undefined;
   /** Whether clients' values are independent tuples. While this is undefined, operations wait in `#ready`. */
   #independent: boolean | undefined;
   readonly #tuples = new TupleSearch();
@@ -200,10 +201,12 @@ export class HistoryBuilder {
     return this.options.timeless === true || this.#lacksInvocations === true;
   }
 
-  /** Adds a note for the user. A repeated note appears once. */
   readonly note = (sentence: string): void => void this.#notes.add(sentence);
 
-  /** One history's writes may explain the reads of another, or contradict them. */
+  /**
+   * Records that the file may hold several histories. It then cannot pass, because one's writes may explain another's
+   * reads.
+   */
   noteSeveral(sign: string, remedy = ''): void {
     if (this.doubt !== undefined) return;
     this.doubt = `The file may contain several histories: ${sign}. Check each separately${remedy}.`;
@@ -252,10 +255,11 @@ export class HistoryBuilder {
 
   /** Adds an operation whose fields the scanner has already checked one by one. */
   addWhole(operation: Operation, line: number): void {
-    const isPlain =
-      operation.index === this.#count && this.#strayIndex === undefined && this.#order === undefined;
-    const isMeant = this.#independent !== true && !this.#numbers.areChanged && !this.#times.areConverted;
-    if (isPlain && isMeant && this.#calls === undefined) this.#take(operation, line);
+    const isNextInOrder =
+      operation.index === this.#count && this.#irregularIndex === undefined && this.#order === undefined;
+    const needsNoConversion =
+      this.#independent !== true && !this.#numbers.areChanged && !this.#times.areConverted;
+    if (isNextInOrder && needsNoConversion && this.#calls === undefined) this.#append(operation, line);
     else this.add({ ...operation }, line);
   }
 
@@ -287,7 +291,7 @@ export class HistoryBuilder {
       this.#unsorted = [];
       for (const { entry, line } of entries) this.#read(entry, line);
     }
-    if (this.#independent === undefined) this.#settleTuples(this.#tuples.end());
+    if (this.#independent === undefined) this.#applyTupleDecision(this.#tuples.end());
     this.#translation.requireNoDoubt(this.#independent === true);
     if (this.#calls !== undefined || (this.#order === 'time' && this.#lacksInvocations !== true)) {
       this.#ties = new Ties({
@@ -317,14 +321,14 @@ export class HistoryBuilder {
     this.#calls ??= new CallRecords({
       source: this.source,
       layout: this.#translation.layout,
-      needsClients: this.#settleClients(call.argument, line),
+      needsClients: this.#decideIfClientsMatter(call.argument, line),
       note: this.note,
     });
     this.#calls.add(call, line);
   }
 
   /** Whether the check needs to know the clients, given the first value. Throws a UsageError if it cannot. */
-  #settleClients(value: Json | undefined, line: number): boolean {
+  #decideIfClientsMatter(value: Json | undefined, line: number): boolean {
     const { needsClients = false, mayLackInvocations = false } = this.options;
     const needs = needsClients || (mayLackInvocations && isTransaction(value));
     if (needs) this.#translation.requireClients(line);
@@ -334,15 +338,15 @@ export class HistoryBuilder {
 
   #read(entry: Entry, line: number): void {
     if (this.#needsClients === undefined && entry['type'] !== 'info')
-      this.#settleClients(entry['value'], line);
-    this.#follow(entry, line);
+      this.#decideIfClientsMatter(entry['value'], line);
+    this.#checkIndex(entry, line);
     const previous = this.#ready.at(-1) ?? this.#lastTaken;
     const operation = this.#fields.read(entry, line, previous, this.#independent === true);
     if (isClient(operation)) {
       this.#lacksInvocations ??= operation.type !== 'invoke' && isTransaction(operation.value);
       if (this.#lacksInvocations) this.#addInvocation(operation, line);
     }
-    this.#take(operation, line);
+    this.#append(operation, line);
   }
 
   #addInvocation(completion: Draft, line: number): void {
@@ -350,23 +354,23 @@ export class HistoryBuilder {
       const remedy = 'remove the completions at the start of the file that have no invocation';
       throw this.source.malformed(line, `expected completions only, as in the earlier entries; or ${remedy}`);
     }
-    this.#take({ ...completion, type: 'invoke', value: withoutAnswers(completion.value) }, line);
+    this.#append({ ...completion, type: 'invoke', value: withoutAnswers(completion.value) }, line);
     completion.index += 1;
   }
 
-  #take(operation: Draft, line: number): void {
+  #append(operation: Draft, line: number): void {
     const violation = this.#processes.take(operation, line);
-    if (violation !== undefined) this.#allow(violation, line);
+    if (violation !== undefined) this.#tolerateOrThrow(violation, line);
     this.#count += 1;
     this.#ready.push(operation);
     this.#disorder.see(operation, line);
     if (this.#independent === undefined && operation.type === 'invoke' && isClient(operation)) {
-      this.#settleTuples(this.#tuples.take(operation));
+      this.#applyTupleDecision(this.#tuples.take(operation));
     }
   }
 
   /** Throws a UsageError, unless the history makes sense in spite of this violation. */
-  #allow({ kind, message }: Violation, line: number): void {
+  #tolerateOrThrow({ kind, message }: Violation, line: number): void {
     if (kind !== 'reused' || this.#dialect === 'own') {
       const error = this.source.malformed(line, `${message}${this.#remedyFor(kind)}`);
       throw this.#isIndexed && this.#order === undefined ? new OutOfOrder(error) : error;
@@ -388,7 +392,7 @@ export class HistoryBuilder {
   }
 
   /** Checks that the entry's index follows the one before it. */
-  #follow({ index: given, type }: Entry, line: number): void {
+  #checkIndex({ index: given, type }: Entry, line: number): void {
     const position = this.#count;
     if (this.#dialect === 'own') {
       if (given === position) return;
@@ -398,8 +402,9 @@ export class HistoryBuilder {
     if (index === undefined || this.#order === 'time') return;
     this.#isIndexed = true;
     if (position === 0) this.#firstIndex = index;
-    const latest = this.#strayIndex ?? this.#firstIndex + position - 1;
-    if (index !== latest + 1 || this.#strayIndex !== undefined) this.#stray(index, latest, line);
+    const latest = this.#irregularIndex ?? this.#firstIndex + position - 1;
+    if (index !== latest + 1 || this.#irregularIndex !== undefined)
+      this.#handleIrregularIndex(index, latest, line);
     if (index === this.#firstIndex && position > 0 && type === 'invoke') {
       this.noteSeveral(`index ${index} is repeated on line ${line}`, ', or else add --field index=');
     } else if (index !== position)
@@ -409,26 +414,29 @@ export class HistoryBuilder {
   /**
    * Handles an index that is not the next one: the file may be out of order, or the number may count something else.
    */
-  #stray(index: number, latest: number, line: number): void {
+  #handleIrregularIndex(index: number, latest: number, line: number): void {
     const isDamaged = this.#dialect === 'alike' && this.#firstIndex === 0;
     const isSorted = this.#order !== undefined;
-    if (isDamaged || (index < latest && index !== this.#firstIndex && !isSorted)) {
+    // A return to the first index is the start of another history, which the caller notes.
+    const goesBackwards = index < latest && index !== this.#firstIndex;
+    if (isDamaged || (goesBackwards && !isSorted)) {
       const remedy = 'if entries were omitted on purpose, add --format jepsen-json';
       const expected = `${this.#count}, the next in order (${remedy})`;
       const error = this.source.malformedField(line, 'index', expected, index);
       throw isSorted ? error : new OutOfOrder(error);
     }
-    this.#strayIndex = index;
+    this.#irregularIndex = index;
   }
 
-  #settleTuples(are: boolean | undefined): void {
-    this.#independent = are;
-    if (are !== true) return;
-    const odd = splitTuples(this.#ready);
-    if (odd !== undefined) {
+  /** @param areTuples undefined while the entries so far leave that open */
+  #applyTupleDecision(areTuples: boolean | undefined): void {
+    this.#independent = areTuples;
+    if (areTuples !== true) return;
+    const unsplittable = splitTuples(this.#ready);
+    if (unsplittable !== undefined) {
       const remedy = 'if values are not [key, value], add --key field';
       throw new UsageError(
-        `${this.source.name}: operation ${odd.index} has a different key than its invocation; ${remedy}`,
+        `${this.source.name}: operation ${unsplittable.index} has a different key than its invocation; ${remedy}`,
       );
     }
     this.note(

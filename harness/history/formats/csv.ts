@@ -26,7 +26,7 @@ const SHORT_MAX = 16;
 const HEADER_LENGTH_MAX = 4096;
 const ZERO = 0x30;
 /** The fields that say what a call asked for. */
-const REQUEST = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
+const REQUEST_FIELDS = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
 
 /** Undefined for an empty cell. */
 type Cell = Json | undefined;
@@ -58,15 +58,15 @@ class CsvParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
   readonly #papa = createRequire(import.meta.url)('papaparse') as typeof Papa;
   #separator = '';
-  #above = 0;
+  #titleLines = 0;
   #header: readonly Cell[] | undefined;
   #names: readonly string[] = [];
   /** The entry that every row starts from, so that all entries have one shape. */
-  #blank: Readonly<Record<string, Cell>> = {};
+  #emptyEntry: Readonly<Record<string, Cell>> = {};
   /** The text of a row whose quoted cell continues in the next block. */
   #unclosed = '';
   /** The text of the previous block. */
-  #before = '';
+  #previousText = '';
   #rowLine = 1;
 
   constructor(builder: HistoryBuilder) {
@@ -79,7 +79,8 @@ class CsvParser implements HistoryParser {
       this.#unclosed += added;
       return;
     }
-    const whole = this.#separator === '' ? added.slice(this.#begin(added)) : this.#unclosed + added;
+    const whole =
+      this.#separator === '' ? added.slice(this.#findHeaderOffset(added)) : this.#unclosed + added;
     const text = withoutPadding(whole, this.#separator);
     const { data: rows, errors } = this.#papa.parse<string[]>(text, {
       delimiter: this.#separator,
@@ -92,11 +93,11 @@ class CsvParser implements HistoryParser {
     const count = error?.row ?? rows.length - 1;
     for (let at = 0; at < count; at++) {
       const isLast = block.torn && error === undefined && at === count - 1 && this.#header !== undefined;
-      if (isLast) this.#lastRow(this.#toCells(rows[at]), added);
-      else this.#row(this.#toCells(rows[at]));
+      if (isLast) this.#addLastRow(this.#toCells(rows[at]), added);
+      else this.#addRow(this.#toCells(rows[at]));
       this.#rowLine += hasQuotes ? countLines(rows[at]) : 1;
     }
-    this.#before = added;
+    this.#previousText = added;
     this.#unclosed = '';
     if (error === undefined) return;
     if (error.code !== 'MissingQuotes')
@@ -105,22 +106,22 @@ class CsvParser implements HistoryParser {
       );
     const lines = text.split('\n').slice(this.#rowLine - firstLine, -1);
     // A quote that is open for several lines may have swallowed rows.
-    if (block.torn && lines.length === 1) this.#cutRow(this.#toCells(rows[count].slice(0, -1)));
+    if (block.torn && lines.length === 1) this.#addCutRow(this.#toCells(rows[count].slice(0, -1)));
     else this.#unclosed = `${lines.join('\n')}\n`;
   }
 
   end(): void {
     if (this.#unclosed !== '') throw this.#malformed('expected a closing quote: a cell is never closed');
-    if (this.#above > 0) this.#builder.note(`skipped lines above the header: ${this.#above}`);
+    if (this.#titleLines > 0) this.#builder.note(`skipped lines above the header: ${this.#titleLines}`);
   }
 
   /** Returns the position of the header. */
-  #begin(text: string): number {
+  #findHeaderOffset(text: string): number {
     const header = findHeader(text);
     if (header === undefined)
       throw this.#malformed('expected a header, such as client,op,key,value,start,end');
     this.#separator = header.separator;
-    this.#above = header.above;
+    this.#titleLines = header.above;
     this.#rowLine = header.above + 1;
     return text.split('\n', header.above).reduce((sum, line) => sum + line.length + 1, 0);
   }
@@ -137,19 +138,19 @@ class CsvParser implements HistoryParser {
     }
     // Spreadsheets separate by semicolons where the comma is the decimal mark.
     const hasComma = this.#separator === ';' && /^-?\d+,\d+$/.test(cell);
-    return this.#typed(hasComma ? cell.replace(',', '.') : cell, column);
+    return this.#parseKeepingLongTimes(hasComma ? cell.replace(',', '.') : cell, column);
   }
 
   /** A long time stays text, which is faster, and keeps all its digits. */
-  #typed(cell: string, column: number): Cell {
-    if (cell.length <= SHORT_MAX) return valueOf(cell);
+  #parseKeepingLongTimes(cell: string, column: number): Cell {
+    if (cell.length <= SHORT_MAX) return parseCell(cell);
     const { time, start, end } = this.#builder.paths;
     const name = this.#names.at(column);
     const isTime = name === start?.[0] || name === end?.[0] || name === time?.[0];
-    return isTime && /^\d[^e]*$/i.test(cell) ? cell : valueOf(cell);
+    return isTime && /^\d[^e]*$/i.test(cell) ? cell : parseCell(cell);
   }
 
-  #row(cells: readonly Cell[]): void {
+  #addRow(cells: readonly Cell[]): void {
     let filled = cells.length;
     while (filled > 0 && cells[filled - 1] === undefined) filled--;
     if (filled === 0 || (filled === 1 && cells[0] === '```')) return;
@@ -163,52 +164,55 @@ class CsvParser implements HistoryParser {
     }
     // Files that were joined repeat their header.
     if (cells[0] === this.#header[0] && this.#header.every((name, column) => name === cells[column])) return;
-    const entry = { ...this.#blank };
+    const entry = { ...this.#emptyEntry };
     for (let column = 0; column < names.length; column++) entry[names[column]] = cells[column];
     this.#builder.add(entry as JsonObject, this.#rowLine);
   }
 
-  /** Reads a last row that has no line end. */
-  #lastRow(cells: readonly Cell[], text: string): void {
+  /**
+   * Reads a last row that has no line end. Its last cell may be cut off, which only a comparison with the last cells of
+   * earlier rows can show. If the cell is invalid and an earlier one is longer, the row counts as cut. If it is valid
+   * but is a prefix of an earlier one, the row is read, and reported in `cutLine`.
+   */
+  #addLastRow(cells: readonly Cell[], text: string): void {
     const last = cells.length - 1;
     const cell = cells[last];
     if (last === 0 && (cell === undefined || cell === '```')) return;
     if (last < this.#names.length - 1 || this.#builder.options.isCut === true) {
-      this.#cutRow(cells.slice(0, last));
+      this.#addCutRow(cells.slice(0, last));
       return;
     }
-    const endings = (this.#before + text)
+    const endings = (this.#previousText + text)
       .slice(0, -1)
       .split('\n')
-      .slice(this.#above + 1)
+      .slice(this.#titleLines + 1)
       .map((line) => line.slice(line.lastIndexOf(this.#separator) + 1));
     const ending = endings.pop() ?? '';
     const longer = endings.filter((other) => other.length > ending.length);
     try {
-      this.#row(cells);
+      this.#addRow(cells);
       if (longer.some((other) => other.startsWith(ending))) this.#builder.cutLine = this.#rowLine;
     } catch (error) {
       const cause = error instanceof Error ? (error.cause ?? error) : error;
       const isAboutCell = cause instanceof Malformed && cause.field === this.#names[last];
       if (!isAboutCell || longer.length === 0) throw error;
-      this.#cutRow(cells.slice(0, last));
+      this.#addCutRow(cells.slice(0, last));
     }
   }
 
-  /** Reads a row of which only some cells are whole. Other clients may have seen the effect of its call. */
-  #cutRow(whole: readonly Cell[]): void {
+  /**
+   * Reads a cut row as a call that never returned, if its request is intact: other clients may have seen its effect.
+   */
+  #addCutRow(whole: readonly Cell[]): void {
     const { paths, areCalls } = this.#builder;
     const lost = this.#names.slice(whole.length);
-    if (
-      !areCalls ||
-      paths.end?.length !== 1 ||
-      REQUEST.some((field) => lost.includes(paths[field]?.[0] ?? ''))
-    ) {
+    const lacksRequest = REQUEST_FIELDS.some((field) => lost.includes(paths[field]?.[0] ?? ''));
+    if (!areCalls || paths.end?.length !== 1 || lacksRequest) {
       this.#builder.noteTorn(this.#rowLine);
       return;
     }
     const [end] = paths.end;
-    this.#row(this.#names.map((name, column) => (name === end ? undefined : whole[column])));
+    this.#addRow(this.#names.map((name, column) => (name === end ? undefined : whole[column])));
     this.#builder.note(
       `line ${this.#rowLine} is incomplete (the program that wrote it may have been killed): its call counts as ` +
         'never returned',
@@ -217,11 +221,11 @@ class CsvParser implements HistoryParser {
 
   #takeHeader(cells: readonly Cell[]): void {
     const names = cells.map((cell, column) => (typeof cell === 'string' ? cell : `column ${column + 1}`));
-    const twice = names.find((name, column) => names.indexOf(name) < column);
-    if (twice !== undefined) throw this.#malformed(`expected each column once, got "${twice}" twice`);
+    const duplicate = names.find((name, column) => names.indexOf(name) < column);
+    if (duplicate !== undefined) throw this.#malformed(`expected each column once, got "${duplicate}" twice`);
     this.#header = cells;
     this.#names = names;
-    this.#blank = Object.fromEntries(names.map((name) => [name, undefined]));
+    this.#emptyEntry = Object.fromEntries(names.map((name) => [name, undefined]));
   }
 
   #malformed(message: string): Error {
@@ -256,13 +260,14 @@ function parseShortInteger(text: string): number | undefined {
   return number;
 }
 
+/** A number in the form to which spreadsheets round long numbers, such as `1.23E+15`. */
 const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/;
 /** The beginning of every cell that is more than text. */
 const TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>|\\N)$)/i;
 
 /** An exponent needs a point or a sign, because `12e34` may be a hexadecimal id. */
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+(?:e[+-]?\d+)?|e[+-]\d+)?$/i;
-/** A string or another token in a list or map, and a sign that `asInCells` may have to change one. */
+/** A string or another token in a list or map, and a sign that `respellLikeCell` may have to change one. */
 const TOKEN = /"(?:[^"\\]|\\.)*"?(?:\s*:(?![a-z]))?|[^\s,:[\]{}"]+/g;
 const ODD_DIGITS = /"-?\d{16}|[\s,:[{](?:-?0\d|\+\d)|\de\d/i;
 
@@ -271,20 +276,23 @@ function numberOrText(cell: string): Json {
 }
 
 /** Spells a token of a list so that it equals a cell with its digits. Many programs write long ids as strings. */
-function asInCells(token: string): string {
+function respellLikeCell(token: string): string {
   if (/^"-?[1-9]\d{15,}"$/.test(token)) return token.slice(1, -1);
   return /^[+-]?\d[\d.]*(?:e\d+)?$/i.test(token) && !NUMBER.test(token) ? `"${token}"` : token;
 }
 
-function valueOf(cell: string): Cell {
+function parseCell(cell: string): Cell {
   if (!TYPED.test(cell)) return cell === '' ? undefined : cell;
   if (/^[-\d]/.test(cell)) return numberOrText(cell);
   // The NULL of PostgreSQL's COPY and of MySQL. In lower case, it is a line end.
   if (cell.startsWith('\\')) return cell === '\\N' ? null : cell;
-  if (/^[a-z<]/i.test(cell)) return /^[tf]/i.test(cell) ? cell.length === 'true'.length : null;
+  if (/^[tf]/i.test(cell)) return cell.length === 'true'.length;
+  // The other words in `TYPED` are spellings of null.
+  if (/^[a-z<]/i.test(cell)) return null;
   // `="007"` keeps Excel from changing a cell.
-  if (cell.startsWith('=')) return /^="[^"]*"$/.test(cell) ? valueOf(cell.slice(2, -1)) : cell;
-  const text = !cell.startsWith('"') && ODD_DIGITS.test(cell) ? cell.replaceAll(TOKEN, asInCells) : cell;
+  if (cell.startsWith('=')) return /^="[^"]*"$/.test(cell) ? parseCell(cell.slice(2, -1)) : cell;
+  const text =
+    !cell.startsWith('"') && ODD_DIGITS.test(cell) ? cell.replaceAll(TOKEN, respellLikeCell) : cell;
   // A failed JSON.parse is slow, so it does not get what is plainly EDN.
   if (/^(?:#|[[{]+:|\[\w+ [^,])/.test(cell)) return onlyForm(text) ?? cell;
   try {

@@ -46,25 +46,26 @@ export interface Frame {
  * @param recognises whether any format accepts this text
  */
 export function findFrame(head: string, recognises: (text: string) => boolean): Frame {
-  const none = { above: 0, prefixes: [], inner: head.trimStart() };
-  if (recognises(none.inner)) return none;
+  const unframed = { above: 0, prefixes: [], inner: head.trimStart() };
+  if (recognises(unframed.inner)) return unframed;
   const lines = head.split('\n');
-  let title = 0;
+  let titleLines = 0;
   for (const [above, line] of lines.entries()) {
     if (line.trim() === '') continue;
-    const candidates = prefixesOf(line);
-    if (isWords(without(candidates.at(-1) ?? [], line))) {
-      title += 1;
+    const candidates = listPrefixChains(line);
+    if (isProse(stripPrefixes(candidates.at(-1) ?? [], line))) {
+      titleLines += 1;
       continue;
     }
     for (const prefixes of candidates) {
-      const next = lines.slice(above, above + SAMPLE_LINES).map((text) => without(prefixes, text));
-      const inner = next.filter((text) => !isWords(text)).join('\n');
-      if (recognises(inner) && (prefixes.length > 0 || title <= TITLE_MAX)) return { above, prefixes, inner };
+      const next = lines.slice(above, above + SAMPLE_LINES).map((text) => stripPrefixes(prefixes, text));
+      const inner = next.filter((text) => !isProse(text)).join('\n');
+      if (recognises(inner) && (prefixes.length > 0 || titleLines <= TITLE_MAX))
+        return { above, prefixes, inner };
     }
-    return none;
+    return unframed;
   }
-  return none;
+  return unframed;
 }
 
 /** The unknown prefix of the first line, if a format recognises the text behind it. */
@@ -75,9 +76,11 @@ export function unknownPrefix(head: string, recognises: (text: string) => boolea
 }
 
 /** The ways to remove prefixes from this line: none, the first, the first two, … */
-function prefixesOf(line: string): (readonly RegExp[])[] {
+function listPrefixChains(line: string): (readonly RegExp[])[] {
   const found: (readonly RegExp[])[] = [[]];
-  for (let [rest, prefixes] = [line, [] as readonly RegExp[]]; ;) {
+  let rest = line;
+  let prefixes: readonly RegExp[] = [];
+  for (;;) {
     const next = PREFIXES.find((prefix) => prefix.test(rest));
     if (next === undefined || prefixes.length === PREFIXES.length) return found;
     rest = rest.replace(next, '');
@@ -86,7 +89,7 @@ function prefixesOf(line: string): (readonly RegExp[])[] {
   }
 }
 
-function without(prefixes: readonly RegExp[], line: string): string {
+function stripPrefixes(prefixes: readonly RegExp[], line: string): string {
   let rest = line;
   for (const prefix of prefixes) rest = rest.replace(prefix, '');
   return rest;
@@ -96,7 +99,7 @@ function without(prefixes: readonly RegExp[], line: string): string {
 const MARK = /^\s*(?:([=*#~_`-])\1{2,200}(?!\1)\s*(?:\w+\s*)?$|##\[)/;
 
 /** Whether a line is markup or prose. Prose has none of the characters that formats use for data. */
-function isWords(line: string): boolean {
+function isProse(line: string): boolean {
   if (MARK.test(line)) return true;
   if (/[{}[\]"\\]|(?:^|\s):\w/.test(line)) return false;
   return /(?:^|\s)\p{L}{3}/u.test(line.replace(/\b(?:nil|null|true|false)\b/g, ''));
@@ -108,7 +111,7 @@ export class FramedParser implements HistoryParser {
   readonly #parser: HistoryParser;
   readonly #builder: HistoryBuilder;
   #line = 0;
-  #passedOver = 0;
+  #skippedLines = 0;
 
   constructor(frame: Frame, parser: HistoryParser, builder: HistoryBuilder) {
     this.#frame = frame;
@@ -126,30 +129,30 @@ export class FramedParser implements HistoryParser {
       this.#frame.above > 0 ||
       this.#frame.prefixes.length > 0 ||
       this.#builder.options.skipLines !== undefined;
-    this.#parser.take(isFramed ? this.#unframed(block) : block);
+    this.#parser.take(isFramed ? this.#unframeBlock(block) : block);
   }
 
   end(): void {
-    if (this.#passedOver > 0) {
-      this.#builder.note(`skipped lines around the operations: ${this.#passedOver}`);
+    if (this.#skippedLines > 0) {
+      this.#builder.note(`skipped lines around the operations: ${this.#skippedLines}`);
     }
     this.#parser.end();
   }
 
-  #unframed({ text, torn, continues }: TextBlock): TextBlock {
-    const lines = text.split('\n').map((line) => this.#inner(line));
+  #unframeBlock({ text, torn, continues }: TextBlock): TextBlock {
+    const lines = text.split('\n').map((line) => this.#unframeLine(line));
     return new TextBlock(Buffer.from(lines.join('\n')), torn, 0, continues);
   }
 
-  #inner(line: string): string {
+  #unframeLine(line: string): string {
     this.#line += 1;
     const { above, prefixes } = this.#frame;
-    const inner = without(prefixes, line);
+    const inner = stripPrefixes(prefixes, line);
     const isSkipped = this.#builder.options.skipLines?.test(line) === true;
     const isAround =
-      isSkipped || this.#line <= above || MARK.test(inner) || (prefixes.length > 0 && isWords(inner));
+      isSkipped || this.#line <= above || MARK.test(inner) || (prefixes.length > 0 && isProse(inner));
     if (!isAround) return inner;
-    if (inner.trim() !== '') this.#passedOver += 1;
+    if (inner.trim() !== '') this.#skippedLines += 1;
     return '';
   }
 }

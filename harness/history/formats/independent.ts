@@ -74,8 +74,10 @@ export const ASKING: ReadonlySet<string> = new Set([
 export class TupleSearch {
   readonly #keyOf = new Map<ProcessId, string>();
   readonly #processOf = new Map<string, ProcessId>();
-  #isNamed = false;
-  #isShared = false;
+  /** Whether a read or a transaction has shown that the first element is a key. */
+  #isKeyNamed = false;
+  /** Whether first elements and processes fail to pair up one to one, so that the element is not a client's name. */
+  #isKeyShared = false;
 
   /** Takes the next client invocation. Returns whether values are tuples, as soon as that is certain. */
   take({ process, f, value, key }: Operation): boolean | undefined {
@@ -85,17 +87,17 @@ export class TupleSearch {
     if (f === 'txn' && !isTransaction) return false;
     if (f === 'cas' && !isPair(value[1])) return false;
     // The id of a transaction would not recur.
-    if (isTransaction) this.#isNamed ||= this.#processOf.has(name);
+    if (isTransaction) this.#isKeyNamed ||= this.#processOf.has(name);
     else if (ASKING.has(f)) {
       if (value[1] !== null) return false;
-      this.#isNamed = true;
+      this.#isKeyNamed = true;
     }
-    const isOwn =
+    const isOneToOne =
       (this.#keyOf.get(process) ?? name) === name && (this.#processOf.get(name) ?? process) === process;
-    this.#isShared ||= !isOwn;
+    this.#isKeyShared ||= !isOneToOne;
     this.#keyOf.set(process, name);
     this.#processOf.set(name, process);
-    return this.#isNamed && this.#isShared ? true : undefined;
+    return this.#isKeyNamed && this.#isKeyShared ? true : undefined;
   }
 
   /**
@@ -103,6 +105,6 @@ export class TupleSearch {
    * own do not prove tuples, because that element may be the client's name.
    */
   end(): boolean {
-    return this.#isNamed && this.#keyOf.size === 1;
+    return this.#isKeyNamed && this.#keyOf.size === 1;
   }
 }

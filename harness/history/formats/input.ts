@@ -35,6 +35,7 @@ export async function* readBlocks(
     yield* cutBlocks(pieces(), name, !canReadAgain);
   } catch (error) {
     if (!(error instanceof UncountedLine)) throw error;
+    // Lines are not counted at first, for speed. This second pass counts them, and throws the error with its line.
     for await (const _ of cutBlocks(pieces(), name, true));
     throw error;
   }
@@ -43,8 +44,12 @@ export async function* readBlocks(
 /** Each piece is valid until the next is asked for. */
 type Pieces = AsyncGenerator<Buffer, void>;
 
-async function* cutBlocks(pieces: Pieces, name: string, counts: boolean): AsyncGenerator<TextBlock, void> {
-  const cutter = new BlockCutter(name, counts);
+async function* cutBlocks(
+  pieces: Pieces,
+  name: string,
+  countsLines: boolean,
+): AsyncGenerator<TextBlock, void> {
+  const cutter = new BlockCutter(name, countsLines);
   for await (const piece of pieces) yield* cutter.take(piece);
   yield* cutter.rest();
 }
@@ -66,7 +71,7 @@ async function* readPieces(path: string, name: string, readsAhead: boolean): Pie
   try {
     const first = await pieces.next();
     if (first.done === true) return;
-    const all = following(first.value, pieces);
+    const all = prepend(first.value, pieces);
     yield* isGzip(first.value) ? gunzipPieces(all) : all;
   } catch (error) {
     throw unreadable(name, error);
@@ -112,7 +117,7 @@ async function* gunzipPieces(pieces: Pieces): Pieces {
   yield* packed.pipe(unpacked) as AsyncIterable<Buffer>;
 }
 
-async function* following<T>(first: T, rest: AsyncIterable<T>): AsyncGenerator<T, void> {
+async function* prepend<T>(first: T, rest: AsyncIterable<T>): AsyncGenerator<T, void> {
   yield first;
   yield* rest;
 }

@@ -23,9 +23,9 @@ import type { TextBlock } from './source.ts';
 const TYPE = ':(?:invoke|ok|fail|info)';
 /** A process and its type. A keyword needs a tab behind it, because maps hold `:type :ok` too. */
 const BEGINNING = String.raw`(?:(?:[\w"][\w".:@/-]{0,80}|:nemesis)[ \t]+|:[\w.-]{1,80}\t)${TYPE}[ \t]+:`;
-const ALONE = new RegExp(String.raw`^[ \t]*\[?${BEGINNING}`, 'm');
-const WITHIN = new RegExp(String.raw`\s${BEGINNING}`);
-const SECOND = new RegExp(String.raw`\s(?:\d+|:nemesis)\s+${TYPE}\s+:|\t${TYPE}\t:`);
+const AT_LINE_START = new RegExp(String.raw`^[ \t]*\[?${BEGINNING}`, 'm');
+const AFTER_PREFIX = new RegExp(String.raw`\s${BEGINNING}`);
+const SECOND_OPERATION = new RegExp(String.raw`\s(?:\d+|:nemesis)\s+${TYPE}\s+:|\t${TYPE}\t:`);
 
 /** Loggers of operations in old and new versions of Jepsen. Some forks add the time in brackets. */
 const LOGGER = /\bjepsen\.(?:util|print)(?: -|:)?\s+(?:\[ \d+ \] )?/;
@@ -36,8 +36,9 @@ const LEVEL = /\b(?:DEBUG|INFO|WARN|ERROR)\b/;
 const LOGGER_ENDS = ['jepsen.util - ', 'jepsen.util: ', 'jepsen.print ', 'jepsen.print: ', 'jepsen.util '];
 const [TAB, NEWLINE, SPACE, ZERO, COLON] = [0x09, 0x0a, 0x20, 0x30, 0x3a];
 
-/** Matches a line that looks like an operation, even an incomplete one. */
-const SIGNS = /\t:|^(?:(?:\d+|:nemesis)\s+(?:\S+\s+)?:|(?:\S+\s+)?:(?:invoke|ok|fail|info)(?:\s|$))/;
+/** Also matches an incomplete operation. */
+const LOOKS_LIKE_OPERATION =
+  /\t:|^(?:(?:\d+|:nemesis)\s+(?:\S+\s+)?:|(?:\S+\s+)?:(?:invoke|ok|fail|info)(?:\s|$))/;
 const COLUMNS = /^(\S+)\s+:(\S+)\s+(\S+)\s+(\S.*)$/;
 
 /** Knossos reports an invalid history by repeating it up to the first impossible operation. An explanation follows. */
@@ -47,7 +48,7 @@ const REPORT_LAST = /^\s*Followed by inconsistent operation:/;
 /** The end of a test in Jepsen's log. The console may continue with the next test. */
 const TEST_OVER = /\bRun complete, writing\b/;
 /** Matches a line that ends in a number or a word, which may have been cut off. */
-const MAY_GO_ON = /\s(?!(?:nil|true|false)$)[^\s"\])}]+$/;
+const MAY_BE_CUT = /\s(?!(?:nil|true|false)$)[^\s"\])}]+$/;
 
 const KEYWORD = /^:[^\s"]+$/;
 /** An error message instead of a value: values contain no other bare words. */
@@ -61,18 +62,19 @@ type Fields = Readonly<Partial<Record<'value' | 'error', Json>>>;
 
 /** Whether a line of the text holds an operation as Jepsen prints it, or Jepsen's log begins there. */
 function holdsJepsenText(text: string): boolean {
-  if (ALONE.test(text) || /^\s*\S.*\bjepsen test runner\b/.test(text)) return true;
-  return WITHIN.test(text) && text.split('\n').some((line) => ALONE.test(partsOf(line).columns));
+  if (AT_LINE_START.test(text) || /^\s*\S.*\bjepsen test runner\b/.test(text)) return true;
+  return (
+    AFTER_PREFIX.test(text) && text.split('\n').some((line) => AT_LINE_START.test(splitLine(line).columns))
+  );
 }
 
 class JepsenTextParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
   readonly #scanner = new ValueScanner(true);
   #line = 0;
-  /** Number of skipped lines. */
-  #others = 0;
+  #skippedLines = 0;
   /** Whether operations follow the name of a logger. The first operation decides. */
-  #logged: boolean | undefined;
+  #hasLogger: boolean | undefined;
   #isTestOver = false;
   /** The position in a report of Knossos: `last` before the history's last operation, `over` behind it. */
   #report: 'none' | 'last' | 'over' = 'none';
@@ -85,8 +87,8 @@ class JepsenTextParser implements HistoryParser {
     this.#scanner.bytes = bytes;
     for (let start = 0; start <= bytes.length;) {
       this.#line += 1;
-      const isCalm = this.#logged !== undefined && this.#report === 'none' && !this.#isTestOver;
-      const entry = isCalm ? scanLine(this.#scanner, start, this.#logged === true) : undefined;
+      const canScan = this.#hasLogger !== undefined && this.#report === 'none' && !this.#isTestOver;
+      const entry = canScan ? scanLine(this.#scanner, start, this.#hasLogger === true) : undefined;
       const newline = entry === undefined ? bytes.indexOf(NEWLINE, start) : this.#scanner.position;
       const end = newline === -1 ? bytes.length : newline;
       if (entry === undefined) this.#read(bytes.toString('utf8', start, end), torn && newline === -1);
@@ -96,29 +98,30 @@ class JepsenTextParser implements HistoryParser {
   }
 
   end(): void {
-    if (this.#others > 0) this.#builder.note(`skipped lines without an operation: ${this.#others}`);
+    if (this.#skippedLines > 0)
+      this.#builder.note(`skipped lines without an operation: ${this.#skippedLines}`);
   }
 
   #read(line: string, torn: boolean): void {
-    const { logged, columns } = partsOf(line);
-    if (!SIGNS.test(columns) || (this.#report === 'over' && !logged)) {
-      if (line.trim() !== '') this.#others += 1;
+    const { logged, columns } = splitLine(line);
+    if (!LOOKS_LIKE_OPERATION.test(columns) || (this.#report === 'over' && !logged)) {
+      if (line.trim() !== '') this.#skippedLines += 1;
       if (TEST_OVER.test(line)) this.#isTestOver = true;
-      if (REPORT.test(line) && this.#logged !== undefined) this.#report = 'over';
+      if (REPORT.test(line) && this.#hasLogger !== undefined) this.#report = 'over';
       if (REPORT_LAST.test(line) && this.#report === 'none') this.#report = 'last';
       return;
     }
     if (this.#report === 'last') this.#report = 'over';
-    this.#logged ??= logged;
-    if (this.#logged !== logged) {
-      const expected = this.#logged
+    this.#hasLogger ??= logged;
+    if (this.#hasLogger !== logged) {
+      const expected = this.#hasLogger
         ? 'a logger before the operation'
         : 'an operation without a logger prefix';
-      throw this.#malformed(`expected ${expected}, as in the lines before, got ${shown(line)}`);
+      throw this.#malformed(`expected ${expected}, as in the lines before, got ${abridge(line)}`);
     }
     if (this.#isTestOver) this.#builder.noteSeveral('the log has more operations after the end of a test');
-    const fields = this.#fields(columns, line);
-    if (torn && fields['type'] === 'ok' && MAY_GO_ON.test(columns)) {
+    const fields = this.#parseColumns(columns, line);
+    if (torn && fields['type'] === 'ok' && MAY_BE_CUT.test(columns)) {
       this.#builder.hint(
         `line ${this.#line} does not end with a newline: if it was cut off, its value may be incomplete`,
       );
@@ -126,36 +129,40 @@ class JepsenTextParser implements HistoryParser {
     this.#builder.add(fields, this.#line);
   }
 
-  #fields(columns: string, line: string): JsonObject {
+  #parseColumns(columns: string, line: string): JsonObject {
     const [, process = '', type = '', f = '', rest = ''] = COLUMNS.exec(columns) ?? [];
     if (rest === '') {
-      const logger = this.#logged === true ? 'jepsen.util - ' : '';
+      const logger = this.#hasLogger === true ? 'jepsen.util - ' : '';
       const expected = `expected "${logger}process :type :function value"`;
-      throw this.#malformed(`${expected}, got ${shown(line)}`);
+      throw this.#malformed(`${expected}, got ${abridge(line)}`);
     }
-    if (SECOND.test(rest)) throw this.#malformed(`expected one operation per line, got ${shown(line)}`);
+    if (SECOND_OPERATION.test(rest))
+      throw this.#malformed(`expected one operation per line, got ${abridge(line)}`);
     const name = process.replaceAll(/^[:"]|"$/g, '');
     const fields: Record<string, Json> = {
       process: /^\d+$/.test(name) ? Number(name) : name,
       type,
       f: f.startsWith(':') ? f.slice(1) : f,
     };
-    const failed = type === 'fail' || type === 'info';
-    const { value, error } =
-      name === 'nemesis' ? nemesisFields(rest) : failed ? failure(rest) : this.#result(rest);
+    const { value, error } = this.#parseRest(name, type, rest);
     if (value !== undefined) fields['value'] = value;
     if (error !== undefined) fields['error'] = error;
     return fields;
   }
 
+  #parseRest(process: string, type: string, rest: string): Fields {
+    if (process === 'nemesis') return parseNemesisFields(rest);
+    return type === 'fail' || type === 'info' ? parseFailure(rest) : this.#parseValue(rest);
+  }
+
   /** The argument of an invocation, or the result of a success. */
-  #result(rest: string): Fields {
+  #parseValue(rest: string): Fields {
     const reader = new EdnReader(rest, (_, message) => this.#malformed(`field "value": ${message}`));
     const value = reader.form();
     const behind = rest.slice(reader.position);
     if (behind === '') return { value };
     if (NEXT_COLUMN.test(behind)) return { value, error: onlyForm(behind) ?? behind.trim() };
-    throw this.#malformed(`expected a value and an optional error, got ${shown(rest)}`);
+    throw this.#malformed(`expected a value and an optional error, got ${abridge(rest)}`);
   }
 
   #malformed(message: string): Error {
@@ -180,7 +187,7 @@ function scanLine(scanner: ValueScanner, start: number, isLogged: boolean): Json
   let from = end;
   while (from > start && !isBlank(bytes[from - 1])) from--;
   if (isLogged ? !followsLogger(bytes, from) : from > start) return undefined;
-  const process = clientIn(bytes, from, end);
+  const process = scanClient(bytes, from, end);
   scanner.position = end;
   scanner.lines = 0;
   const type = nextColumn(scanner) === COLON ? scanner.value(0, 0) : undefined;
@@ -202,7 +209,7 @@ function followsLogger(bytes: Buffer, position: number): boolean {
   return false;
 }
 
-function clientIn(bytes: Buffer, from: number, end: number): number | string | undefined {
+function scanClient(bytes: Buffer, from: number, end: number): number | string | undefined {
   let number = 0;
   let at = from;
   for (; at < end && bytes[at] >= ZERO && bytes[at] <= ZERO + 9; at++)
@@ -219,7 +226,7 @@ function nextColumn(scanner: ValueScanner): number {
 }
 
 /** The value, the error, or both, for an operation that failed or has an unknown outcome. */
-function failure(rest: string): Fields {
+function parseFailure(rest: string): Fields {
   if (KEYWORD.test(rest)) return { error: rest.slice(1) };
   if (SENTENCE.test(rest)) return { error: rest };
   try {
@@ -234,7 +241,7 @@ function failure(rest: string): Fields {
 }
 
 /** The value of a nemesis operation, perhaps with an error. The value may be a sentence. */
-function nemesisFields(rest: string): Fields {
+function parseNemesisFields(rest: string): Fields {
   const [first, ...others] = rest.split('\t');
   const value = onlyForm(first);
   if (value === undefined) return { value: rest };
@@ -242,8 +249,8 @@ function nemesisFields(rest: string): Fields {
 }
 
 /** The part of the line that may be an operation, and whether the name of a logger comes before it. */
-function partsOf(line: string): { logged: boolean; columns: string } {
-  const start = ALONE.test(line) ? 0 : loggerEnd(line);
+function splitLine(line: string): { logged: boolean; columns: string } {
+  const start = AT_LINE_START.test(line) ? 0 : loggerEnd(line);
   const columns = line.slice(start).trim();
   // Some writers print each operation as a vector.
   const isVector = columns.startsWith('[') && columns.endsWith(']');
@@ -255,11 +262,11 @@ function loggerEnd(line: string): number {
   const logger = LOGGER.exec(line);
   if (logger !== null) return logger.index + logger[0].length;
   const level = line.search(LEVEL);
-  const blank = level === -1 ? -1 : line.slice(level).search(WITHIN);
+  const blank = level === -1 ? -1 : line.slice(level).search(AFTER_PREFIX);
   return blank === -1 ? 0 : level + blank + 1;
 }
 
-function shown(text: string): string {
+function abridge(text: string): string {
   return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text;
 }
 

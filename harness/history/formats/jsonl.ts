@@ -39,7 +39,7 @@ class JsonlParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
   readonly #scanner = new EntryScanner('json');
   /** The beginning of a line that spans several blocks. */
-  readonly #begun = new HeldBytes();
+  readonly #partialLine = new HeldBytes();
   #line = 0;
 
   constructor(builder: HistoryBuilder) {
@@ -47,12 +47,13 @@ class JsonlParser implements HistoryParser {
   }
 
   take({ bytes, torn, continues }: TextBlock): void {
-    const begun = this.#begun;
-    if (continues || begun.length > 0) begun.add(bytes);
-    if (begun.length > LENGTH_MAX.bytes) throw this.#builder.source.malformed(this.#line + 1, LINE_TOO_LONG);
+    const partialLine = this.#partialLine;
+    if (continues || partialLine.length > 0) partialLine.add(bytes);
+    if (partialLine.length > LENGTH_MAX.bytes)
+      throw this.#builder.source.malformed(this.#line + 1, LINE_TOO_LONG);
     if (continues) return;
-    this.#read(begun.length > 0 ? begun.bytes : bytes, torn);
-    begun.drop(begun.length);
+    this.#read(partialLine.length > 0 ? partialLine.bytes : bytes, torn);
+    partialLine.drop(partialLine.length);
   }
 
   #read(bytes: Buffer, torn: boolean): void {

@@ -32,7 +32,7 @@ export class PackedHistory {
   #isUnpacked = false;
   #length = 0;
   /** The size of the entries that no block has. */
-  #loose = { entries: 0, characters: 0 };
+  #pending = { entries: 0, characters: 0 };
 
   get length(): number {
     return this.#length;
@@ -55,17 +55,17 @@ export class PackedHistory {
   add(entry: Operation, characters?: number): void {
     this.#entries.push(entry);
     this.#length++;
-    this.#loose.entries++;
+    this.#pending.entries++;
     if (characters === undefined || this.#isUnpacked) return;
-    this.#loose.characters += characters;
-    if (this.#loose.entries >= BLOCK_MAX.entries || this.#loose.characters >= BLOCK_MAX.characters)
+    this.#pending.characters += characters;
+    if (this.#pending.entries >= BLOCK_MAX.entries || this.#pending.characters >= BLOCK_MAX.characters)
       this.pack();
   }
 
   /** Returns blocks with all entries so far. They begin with those that earlier calls have returned. */
   pack(): readonly Block[] {
-    this.#blocks.push(...pack(this.#entries.slice(this.#entries.length - this.#loose.entries)));
-    this.#loose = { entries: 0, characters: 0 };
+    this.#blocks.push(...pack(this.#entries.slice(this.#entries.length - this.#pending.entries)));
+    this.#pending = { entries: 0, characters: 0 };
     if (!this.#isUnpacked) this.#entries = [];
     return this.#blocks;
   }
@@ -83,10 +83,12 @@ function packBlock(entries: History): Block {
   const times = new Float64Array(length);
   const codes = new Uint16Array(COLUMNS * length);
   const known = new Map<unknown, number>();
+  // A new value gets the next code.
   const encode = (value: unknown): number => known.get(value) ?? known.set(value, known.size).size - 1;
   for (let row = 0; row < length; row++) {
     const { index, time, process, type, f, value, key, error, node } = entries[row];
     times[row] = time;
+    // Indices are consecutive, so `index - row` is the same for the whole block.
     codes[row] = encode(index - row);
     codes[length + row] = encode(process);
     codes[2 * length + row] = encode(type);

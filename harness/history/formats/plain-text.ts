@@ -12,7 +12,7 @@ const ESCAPE = 0x1b;
 const WITHOUT_WIDTH = /[\u200b\u200e\u200f\u2060\ufeff]/g;
 /** No-break spaces, which JSON does not allow between values. */
 const NO_BREAK = /[\u00a0\u202f]/g;
-const UNSEEN = ['\u200b', '\u200e', '\u200f', '\u2060', '\ufeff', '\u00a0', '\u202f'].map((character) =>
+const INVISIBLE = ['\u200b', '\u200e', '\u200f', '\u2060', '\ufeff', '\u00a0', '\u202f'].map((character) =>
   Buffer.from(character),
 );
 
@@ -20,19 +20,21 @@ const UNSEEN = ['\u200b', '\u200e', '\u200f', '\u2060', '\ufeff', '\u00a0', '\u2
 const PART = /\\[^]|["\n]|[^"\\\n]+/g;
 
 export function withoutUnseen(lines: Buffer): Buffer {
-  const plain = isAscii(lines) || !UNSEEN.some((character) => lines.includes(character));
+  const plain = isAscii(lines) || !INVISIBLE.some((character) => lines.includes(character));
   if (plain && !lines.includes(ESCAPE)) return lines;
   const text = lines.toString();
-  let [seen, copied, isInString] = ['', 0, false];
+  let cleaned = '';
+  let copied = 0;
+  let isInString = false;
   for (const { 0: part, index } of text.matchAll(PART)) {
     if (part === '"') isInString = !isInString;
     else if (part.endsWith('\n')) isInString = false;
     else if (!isInString && /[^\t -~]/.test(part)) {
-      seen += text.slice(copied, index) + withoutUnseenIn(part);
+      cleaned += text.slice(copied, index) + withoutUnseenIn(part);
       copied = index + part.length;
     }
   }
-  return Buffer.from(seen + text.slice(copied));
+  return Buffer.from(cleaned + text.slice(copied));
 }
 
 function withoutUnseenIn(text: string): string {
@@ -53,14 +55,15 @@ function withoutUnseenIn(text: string): string {
 export function withNewlines(bytes: Buffer, whole: boolean, into?: Buffer): Buffer {
   if (!bytes.includes(RETURN)) return bytes;
   const newline = bytes.indexOf(NEWLINE);
-  const mac = whole && (newline === -1 || newline === bytes.length - 1) && bytes[newline - 1] !== RETURN;
+  const hasMacLineEnds =
+    whole && (newline === -1 || newline === bytes.length - 1) && bytes[newline - 1] !== RETURN;
   const lines = into ?? Buffer.allocUnsafe(bytes.length);
   let length = 0;
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at];
     const next = bytes[at + 1] ?? NEWLINE;
     if (byte !== RETURN) lines[length++] = byte;
-    else if (mac) lines[length++] = NEWLINE;
+    else if (hasMacLineEnds) lines[length++] = NEWLINE;
     else if (next !== NEWLINE && next !== RETURN) lines[length++] = byte;
   }
   return lines.subarray(0, length);

@@ -36,7 +36,7 @@ type Integer = number | string;
  * The number and the first line of each committed transaction, to find one whose lines are apart. Sorting finds it with
  * far less memory than a set of all numbers. Plain lists would make V8 enlarge its heap by megabytes.
  */
-class Beginnings {
+class TransactionStarts {
   #pairs = new Float64Array(FIRST_LENGTH);
   #length = 0;
   /** The numbers that `#pairs` has rounded, by place. */
@@ -93,16 +93,16 @@ class StepParser implements HistoryParser {
   /** The transaction that the next line may continue. */
   #session: Integer = -1;
   #txn: Integer = ABORTED;
-  readonly #beginnings = new Beginnings();
+  readonly #starts = new TransactionStarts();
   /** If the file is regrouped: all transactions, and the latest committed one of each session. */
-  readonly #held: Transaction[] | undefined;
+  readonly #regrouped: Transaction[] | undefined;
   readonly #latest = new Map<Integer, Transaction>();
   line = 0;
 
   constructor(builder: HistoryBuilder, sink: StepSink) {
     this.#builder = builder;
     this.#sink = sink;
-    this.#held = builder.options.order === undefined ? undefined : [];
+    this.#regrouped = builder.options.order === undefined ? undefined : [];
     const numbers = new ProcessNumbers(() => true);
     this.#processOf = (session) => {
       const process = numbers.of(session);
@@ -120,13 +120,13 @@ class StepParser implements HistoryParser {
   }
 
   end(): void {
-    for (const { session, txn, line, steps } of this.#held ?? []) {
+    for (const { session, txn, line, steps } of this.#regrouped ?? []) {
       this.line = line;
-      this.#enter(session, txn);
+      this.#enterTransaction(session, txn);
       for (const [f, key, value] of steps.splice(0)) this.#sink.step(f === 'w', key, value);
     }
-    const error = this.#beginnings.findRepeat(this.#builder.source);
-    if (error !== undefined) throw this.#held === undefined ? new OutOfOrder(error) : error;
+    const error = this.#starts.findRepeat(this.#builder.source);
+    if (error !== undefined) throw this.#regrouped === undefined ? new OutOfOrder(error) : error;
   }
 
   /** Reads a line of four plain numbers straight from its bytes. Returns where it ends, or NOT_PLAIN. */
@@ -167,36 +167,42 @@ class StepParser implements HistoryParser {
         `expected r(key,value,session,txn) or w(key,value,session,txn), got ${text.slice(0, 60)}`,
       );
     }
-    this.#step(match[1] === 'w', exact(match[2]), exact(match[3]), exact(match[4]), exact(match[5]));
+    this.#step(
+      match[1] === 'w',
+      parseInteger(match[2]),
+      parseInteger(match[3]),
+      parseInteger(match[4]),
+      parseInteger(match[5]),
+    );
     return end;
   }
 
   #step(isWrite: boolean, key: Integer, given: Integer, session: Integer, txn: Integer): void {
     const value = given === INITIAL ? null : given;
-    if (this.#held === undefined) {
-      this.#enter(session, txn);
+    if (this.#regrouped === undefined) {
+      this.#enterTransaction(session, txn);
       this.#sink.step(isWrite, key, value);
       return;
     }
     let transaction = this.#latest.get(session);
     if (transaction?.txn !== txn) {
       transaction = { session, txn, line: this.line, steps: [] };
-      this.#held.push(transaction);
+      this.#regrouped.push(transaction);
       if (txn !== ABORTED) this.#latest.set(session, transaction);
     }
     transaction.steps.push([isWrite ? 'w' : 'r', key, value]);
   }
 
-  #enter(session: Integer, txn: Integer): void {
+  #enterTransaction(session: Integer, txn: Integer): void {
     if (txn === this.#txn && session === this.#session) return;
     this.#session = session;
     this.#txn = txn;
     this.#sink.begin(this.#processOf(session), txn !== ABORTED);
-    if (txn !== ABORTED) this.#beginnings.add(txn, this.line);
+    if (txn !== ABORTED) this.#starts.add(txn, this.line);
   }
 }
 
-function exact(digits: string): Integer {
+function parseInteger(digits: string): Integer {
   const number = Number(digits);
   return Number.isSafeInteger(number) ? number : digits;
 }
@@ -207,8 +213,8 @@ function entryParser(builder: HistoryBuilder): HistoryParser {
   const add = (): void => {
     if (open === undefined) return;
     const { process, type, line, steps } = open;
-    const asked = steps.map(([f, key, value]) => [f, key, f === 'r' ? null : value]);
-    builder.add({ process, type: 'invoke', f: 'txn', value: asked }, line);
+    const invokedSteps = steps.map(([f, key, value]) => [f, key, f === 'r' ? null : value]);
+    builder.add({ process, type: 'invoke', f: 'txn', value: invokedSteps }, line);
     builder.add({ process, type, f: 'txn', value: steps }, line);
   };
   const parser: StepParser = new StepParser(builder, {

@@ -12,8 +12,8 @@ export class ProcessNumbers {
   readonly #numbers = new Map<number | string, number>();
   readonly #names = new Map<number, number | string>();
   readonly #isUsed: (process: number) => boolean;
-  #free = FREE_FROM;
-  #lowest = 0;
+  #nextHighNumber = FREE_FROM;
+  #lowestUnused = 0;
 
   /** @param isUsed whether a client already has this number, be it its own or an assigned one */
   constructor(isUsed: (process: number) => boolean) {
@@ -34,11 +34,12 @@ export class ProcessNumbers {
   of(name: number | string): number {
     const known = this.areChanged ? this.#numbers.get(name) : undefined;
     if (known !== undefined) return known;
-    const own = typeof name === 'string' && /^\d+$/.test(name) ? Number(name) : name;
-    const isNumber = typeof own === 'number' && own >= 0 && own <= NUMBER_MAX;
-    if (own === name && isNumber && (!this.areChanged || !this.#names.has(own))) return own;
-    const wished = isNumber ? own : this.#numbers.size;
-    const number = this.#names.has(wished) || this.#isUsed(wished) ? this.#free++ : wished;
+    const asNumber = typeof name === 'string' && /^\d+$/.test(name) ? Number(name) : name;
+    const isNumber = typeof asNumber === 'number' && asNumber >= 0 && asNumber <= NUMBER_MAX;
+    // A number in the file stays as it is, unless it was assigned to another client.
+    if (asNumber === name && isNumber && (!this.areChanged || !this.#names.has(asNumber))) return asNumber;
+    const preferred = isNumber ? asNumber : this.#numbers.size;
+    const number = this.#names.has(preferred) || this.#isUsed(preferred) ? this.#nextHighNumber++ : preferred;
     this.#numbers.set(name, number);
     this.#names.set(number, name);
     return number;
@@ -46,9 +47,9 @@ export class ProcessNumbers {
 
   /** A further number for the client that has this one. All clients must be known by then. */
   another(process: number): number {
-    while (this.#names.has(this.#lowest) || this.#isUsed(this.#lowest)) this.#lowest += 1;
-    this.#names.set(this.#lowest, this.#names.get(process) ?? process);
-    return this.#lowest;
+    while (this.#names.has(this.#lowestUnused) || this.#isUsed(this.#lowestUnused)) this.#lowestUnused += 1;
+    this.#names.set(this.#lowestUnused, this.#names.get(process) ?? process);
+    return this.#lowestUnused;
   }
 
   /** The client's name in the file, as JSON. */

@@ -108,10 +108,10 @@ async function parseBlocks(
     builder.end();
     for (let batch = builder.take(); batch.length > 0; batch = builder.take()) yield batch;
   }
-  async function readWith(other: HistoryParser): Promise<void> {
-    if (first.done !== true) other.take(first.value);
-    for await (const block of blocks) other.take(block);
-    other.end();
+  async function readWith(stepReader: HistoryParser): Promise<void> {
+    if (first.done !== true) stepReader.take(first.value);
+    for await (const block of blocks) stepReader.take(block);
+    stepReader.end();
   }
   return {
     format: format.name,
@@ -177,7 +177,7 @@ export function beginParsing(text: string, source: SourceName, options: ReadOpti
   const candidates = options.format === undefined ? formats : [findFormat(options.format)];
   const recognises = (text: string): boolean => candidates.some((candidate) => candidate.detect(text));
   const frame = findFrame(head, recognises);
-  const format = formatOf(frame.inner, options);
+  const format = chooseFormat(frame.inner, options);
   if (format === undefined) {
     const prefix = unknownPrefix(head, recognises);
     const expected = `expected one of ${FORMAT_NAMES.join(', ')}, or set the format with --format`;
@@ -199,7 +199,7 @@ export function beginParsing(text: string, source: SourceName, options: ReadOpti
   };
 }
 
-function formatOf(head: string, { format, fields }: ReadOptions): Format | undefined {
+function chooseFormat(head: string, { format, fields }: ReadOptions): Format | undefined {
   const found = format === undefined ? detect(head) : findFormat(format);
   if (fields === undefined) return found;
   // Our own parser knows only our names, and a table is recognised by the usual names of its columns.
@@ -211,7 +211,7 @@ function detect(head: string): Format | undefined {
 }
 
 /** Formats with an unmistakable first line. A file that begins like this is a history, even if it is malformed. */
-const CERTAIN: readonly HistoryFormat[] = [jsonl, porcupineKv, plume];
+const UNMISTAKABLE_FORMATS: readonly HistoryFormat[] = [jsonl, porcupineKv, plume];
 
 /**
  * Whether a file holds a history, judging by its beginning. Any JSON or EDN file could be one by its notation, and
@@ -221,8 +221,8 @@ const CERTAIN: readonly HistoryFormat[] = [jsonl, porcupineKv, plume];
 export function holdsHistory(path: string, options: Pick<ReadOptions, 'fields'> = {}): boolean {
   const head = readHead(path, HEAD_LENGTH);
   const frame = findFrame(head, (text) => detect(text) !== undefined);
-  const format = formatOf(frame.inner, options);
-  if (format === undefined || CERTAIN.includes(format)) return format !== undefined;
+  const format = chooseFormat(frame.inner, options);
+  if (format === undefined || UNMISTAKABLE_FORMATS.includes(format)) return format !== undefined;
   const [firstLine] = frame.inner.split('\n', 1);
   if (format === etcdLog && !etcdLog.detect(firstLine)) return false;
   const builder = new HistoryBuilder(new SourceName(path), format.dialect, options);

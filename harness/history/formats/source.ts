@@ -117,7 +117,7 @@ export class HeldBytes {
 export class BlockCutter {
   readonly #source: SourceName;
   readonly #blockBytes: number;
-  readonly #counts: boolean;
+  readonly #countsLines: boolean;
   readonly #converter: Utf8Converter;
   readonly #held = new HeldBytes();
   /** Number of held bytes in which no block can end. */
@@ -125,17 +125,17 @@ export class BlockCutter {
   #isFirst = true;
   #isBracketed: boolean | undefined;
   /** The held length at which to search for a brace again. A search with every piece would take quadratic time. */
-  #braceSearch = 0;
+  #nextBraceSearch = 0;
   /** Number of lines before the held bytes. Undefined if lines are not counted. */
   #linesBefore: number | undefined = 0;
 
   /**
-   * @param counts whether to count lines, which costs a tenth of the time to read our own format
+   * @param countsLines whether to count lines, which costs a tenth of the time to read our own format
    * @param blockBytes usual size of a block; only tests change it
    */
-  constructor(name: string, counts: boolean, blockBytes = BLOCK_BYTES) {
+  constructor(name: string, countsLines: boolean, blockBytes = BLOCK_BYTES) {
     this.#source = new SourceName(name);
-    this.#counts = counts;
+    this.#countsLines = countsLines;
     this.#blockBytes = blockBytes;
     this.#converter = new Utf8Converter(name);
   }
@@ -151,7 +151,7 @@ export class BlockCutter {
   /** Yields the rest after the last piece. Throws like `take`. */
   *rest(): Generator<TextBlock, void> {
     yield* this.#takeText(this.#converter.take(Buffer.alloc(0), true));
-    if (this.#held.length > 0) yield this.#cut(this.#held.bytes, true);
+    if (this.#held.length > 0) yield this.#createBlock(this.#held.bytes, true);
   }
 
   *#takeText(text: Buffer): Generator<TextBlock, void> {
@@ -163,9 +163,9 @@ export class BlockCutter {
       if (start >= text.length) return;
       const end = this.#blockEnd(held.bytes);
       if (end > 0) {
-        yield this.#cut(held.bytes.subarray(0, end), false);
+        yield this.#createBlock(held.bytes.subarray(0, end), false);
         held.drop(end);
-        this.#braceSearch = 0;
+        this.#nextBraceSearch = 0;
       }
       this.#searched = held.length;
     }
@@ -177,10 +177,10 @@ export class BlockCutter {
     // A short first block, such as `[` before a long line, would not show the format.
     const from = Math.max(this.#searched, this.#blockBytes >> 1);
     if (held.includes(NEWLINE, from)) return held.lastIndexOf(NEWLINE) + 1;
-    if (this.#isBracketed && held.length >= this.#braceSearch) {
-      const end = behindBrace(held);
+    if (this.#isBracketed && held.length >= this.#nextBraceSearch) {
+      const end = findCutAfterBrace(held);
       if (end > this.#blockBytes >> 1) return end;
-      this.#braceSearch = 2 * held.length;
+      this.#nextBraceSearch = 2 * held.length;
     }
     if (held.length <= LENGTH_MAX.bytes) return 0;
     throw this.#malformed(newlinesIn(held) + 1, LINE_TOO_LONG);
@@ -192,10 +192,10 @@ export class BlockCutter {
     return this.#source.malformed(this.#linesBefore + line, message);
   }
 
-  #cut(held: Buffer, last: boolean): TextBlock {
+  #createBlock(held: Buffer, last: boolean): TextBlock {
     const isWhole = last && this.#isFirst;
     this.#isFirst = false;
-    const zeros = last ? zerosBehind(held) : 0;
+    const zeros = last ? countTrailingZeros(held) : 0;
     if (zeros > 0 && zeros === held.length && isWhole) {
       throw this.#source.malformed(
         1,
@@ -205,7 +205,7 @@ export class BlockCutter {
     const lines = withNewlines(held.subarray(0, held.length - zeros), isWhole, held);
     const invalidLine = findInvalidLine(lines, last);
     if (invalidLine !== undefined) throw this.#malformed(invalidLine, WRONG_ENCODING);
-    this.#linesBefore = this.#counts ? (this.#linesBefore ?? 0) + newlinesIn(lines) : undefined;
+    this.#linesBefore = this.#countsLines ? (this.#linesBefore ?? 0) + newlinesIn(lines) : undefined;
     const bytes = withoutUnseen(lines);
     if (bytes[bytes.length - 1] === NEWLINE) return new TextBlock(bytes.subarray(0, -1), false, zeros);
     return new TextBlock(bytes, last, zeros, !last);
@@ -213,7 +213,7 @@ export class BlockCutter {
 }
 
 /** The offset behind a closing brace near the end of the last line, or 0. `withoutUnseen` needs whole strings. */
-function behindBrace(bytes: Buffer): number {
+function findCutAfterBrace(bytes: Buffer): number {
   const start = bytes.lastIndexOf(NEWLINE) + 1;
   // The line ends of old Macs are recognised only in a whole text.
   if (bytes.includes(RETURN, start)) return 0;
@@ -231,7 +231,7 @@ function behindBrace(bytes: Buffer): number {
   return end;
 }
 
-function zerosBehind(bytes: Buffer): number {
+function countTrailingZeros(bytes: Buffer): number {
   let end = bytes.length;
   while (end > 0 && bytes[end - 1] === 0) end -= 1;
   return bytes.length - end;

@@ -32,7 +32,7 @@ class Disk extends Directory {
   }
 
   wipe(): void {
-    empty(this.path);
+    emptyDirectory(this.path);
   }
 
   setFull(isFull: boolean): void {
@@ -92,19 +92,19 @@ class Disk extends Directory {
 /** Unlike Node's own copy, cp keeps owners and hard links, and needs no space for zeros. */
 function copy(from: string, to: string): void {
   for (let attempt = 1; ; attempt++) {
-    empty(to);
+    emptyDirectory(to);
     const { status, stderr } = spawnSync('cp', ['-a', '--sparse=always', `${from}/.`, to], {
       encoding: 'utf8',
     });
     // A running program may remove a file during the copy, which does no harm. If the program replaces a file, cp skips
     // it, so the copy is repeated.
-    const complaints = stderr.trim().split('\n');
-    if (status === 0 || complaints.every((line) => line.endsWith('No such file or directory'))) return;
-    if (attempt === COPY_ATTEMPTS) throw new Error(complaints.join('; '));
+    const errors = stderr.trim().split('\n');
+    if (status === 0 || errors.every((line) => line.endsWith('No such file or directory'))) return;
+    if (attempt === COPY_ATTEMPTS) throw new Error(errors.join('; '));
   }
 }
 
-function empty(directory: string): void {
+function emptyDirectory(directory: string): void {
   execFileSync('find', [directory, '-mindepth', '1', '-delete'], { stdio: 'pipe' });
 }
 

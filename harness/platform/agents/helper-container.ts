@@ -78,10 +78,10 @@ export class HelperContainer<Served> {
 
 /** Does the work at the first call, and again only if it has failed. */
 function memoizeSuccess<T>(work: () => Promise<T>): () => Promise<T> {
-  let done: Promise<T> | undefined;
+  let result: Promise<T> | undefined;
   return () =>
-    (done ??= work().catch((error: unknown) => {
-      done = undefined;
+    (result ??= work().catch((error: unknown) => {
+      result = undefined;
       throw error;
     }));
 }

@@ -27,7 +27,7 @@ export interface Connection {
 }
 
 /** Maximum number of SYNs to send. Kernels answer at most two per second on each connection. */
-const TRIES = 30;
+const SYN_ATTEMPTS = 30;
 const TRY_AGAIN_S = 0.1;
 
 export function createListScript(ips: readonly string[], side: Side): string {
@@ -62,11 +62,11 @@ export async function endConnections(
   const lines = await run([list, createKillScript(ips, side), 'echo then', list].join('\n'));
   const divider = lines.indexOf('then');
   const before = new Set(parseConnections(lines.slice(0, divider)).map(formatConnection));
-  const left = parseConnections(lines.slice(divider + 1)).filter((open) =>
+  const remaining = parseConnections(lines.slice(divider + 1)).filter((open) =>
     before.has(formatConnection(open)),
   );
-  if (left.length === 0) return;
-  const survivors = parseConnections(await run(createResetScript(left)));
+  if (remaining.length === 0) return;
+  const survivors = parseConnections(await run(createResetScript(remaining)));
   if (survivors.length === 0) return;
   throw new HarnessError(
     `Node ${node}: neither ss --kill nor iptables could close its TCP connections ` +
@@ -85,7 +85,7 @@ export function createResetScript(connections: readonly Connection[]): string {
   const filters = connections.map(
     ({ here, there }) => `( src ${formatEnd(here)} and dst ${formatEnd(there)} )`,
   );
-  const left = `ss -Htn state established '${filters.join(' or ')}'`;
+  const remaining = `ss -Htn state established '${filters.join(' or ')}'`;
   const packets = (from: keyof Connection, to: keyof Connection): string =>
     connections.map((connection) => encodeSyn(connection[from], connection[to])).join(' ');
   return [
@@ -95,21 +95,21 @@ export function createResetScript(connections: readonly Connection[]): string {
     'COMMIT',
     'END',
     '}',
-    `show() { perl -MSocket -e '${SEND}' "$@"; }`,
+    `show() { perl -MSocket -e '${SEND_RAW_PACKETS}' "$@"; }`,
     'rules -I',
     "trap 'rules -D' EXIT",
-    `for try in $(seq ${TRIES}); do`,
+    `for try in $(seq ${SYN_ATTEMPTS}); do`,
     `  show ${packets('there', 'here')}`,
-    `  [ -n "$(${left})" ] || break`,
+    `  [ -n "$(${remaining})" ] || break`,
     `  sleep ${TRY_AGAIN_S}`,
     'done',
     `show ${packets('here', 'there')}`,
-    left,
+    remaining,
   ].join('\n');
 }
 
 /** A Perl program that sends raw IPv4 packets. It is not an error if a cut drops one. */
-const SEND =
+const SEND_RAW_PACKETS =
   'socket my $raw, AF_INET, SOCK_RAW, 255 or die "to end connections, the kernel must have INET_DIAG_DESTROY, ' +
   'or its container NET_RAW; --runtime process needs neither\\n";' +
   'send $raw, $_, 0, sockaddr_in 0, unpack "x16 a4", $_ for map { pack "H*", $_ } @ARGV';
@@ -134,12 +134,14 @@ const TCP = 6;
 function encodeSyn(from: End, to: End): string {
   const addresses = [from, to].flatMap(({ ip }) => ip.split('.').map(Number));
   const ports = [from, to].flatMap(({ port }) => [port >> 8, port & 0xff]);
+  // The TCP header: ports, zero sequence numbers, header length, flags, window, checksum and urgent pointer.
   const segment = (sum: number): number[] => [
     ...[...ports, 0, 0, 0, 0, 0, 0, 0, 0],
     ...[0x50, SYN, 0xff, 0xff, sum >> 8, sum & 0xff, 0, 0],
   ];
   const { length } = segment(0);
   const sum = computeChecksum([...addresses, 0, TCP, 0, length, ...segment(0)]);
+  // The IP header: version and header length, total length, a time to live of 64, protocol and addresses.
   const header = [0x45, 0, 0, 20 + length, 0, 0, 0, 0, 64, TCP, 0, 0, ...addresses];
   return Buffer.from([...header, ...segment(sum)]).toString('hex');
 }

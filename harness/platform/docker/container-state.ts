@@ -19,12 +19,12 @@ const KILLED = 137;
 export async function stateAfterFailure(
   failure: unknown,
   needed: NodeState,
-  look: () => Promise<NodeState>,
+  readState: () => Promise<NodeState>,
   withinMs = EXIT_REPORT_MS,
 ): Promise<NodeState> {
   // If the engine does not respond, the original failure is reported.
-  const lookSafely = (): Promise<NodeState> => look().catch(() => needed);
-  const state = await poll(lookSafely, (seen) => seen !== needed, { withinMs, everyMs: POLL_MS });
+  const readSafely = (): Promise<NodeState> => readState().catch(() => needed);
+  const state = await poll(readSafely, (seen) => seen !== needed, { withinMs, everyMs: POLL_MS });
   if (state === needed) throw failure;
   return state;
 }
@@ -44,6 +44,6 @@ export function diedOfMemory({ ExitCode, OOMKilled }: ContainerEnd): boolean {
 
 /** Returns a text such as `exit code 137, out of memory`. */
 export function describeExit({ ExitCode, OOMKilled }: ContainerEnd): string {
-  const cause = OOMKilled ? ', out of memory' : ExitCode === KILLED ? ', perhaps out of memory' : '';
-  return `exit code ${ExitCode}${cause}`;
+  if (OOMKilled) return `exit code ${ExitCode}, out of memory`;
+  return `exit code ${ExitCode}${ExitCode === KILLED ? ', perhaps out of memory' : ''}`;
 }

@@ -56,7 +56,8 @@ export class Container {
 
   async state(): Promise<NodeState> {
     const { Status, Paused, Running } = await this.inspect();
-    return Paused || Status === 'paused' ? 'paused' : Running ? 'running' : 'down';
+    if (Paused || Status === 'paused') return 'paused';
+    return Running ? 'running' : 'down';
   }
 
   async start(): Promise<void> {
@@ -111,8 +112,9 @@ export class Container {
   }
 
   /**
-   * Engines refuse a request for the current state, each with a different message. They also refuse one that took the
-   * kernel too long, such as freezing all threads of a node on a busy machine. Then a retry helps.
+   * Engines refuse to change to the state that a container already has, each with another message, so the state is
+   * checked after a refusal. They also refuse if the kernel took too long, as when it freezes a busy node. Then a retry
+   * helps.
    */
   async #changeState(verb: string, wanted: NodeState, request: Request<unknown>): Promise<void> {
     for (let attempt = 1; ; attempt++) {

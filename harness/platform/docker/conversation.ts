@@ -22,9 +22,8 @@ export class Conversation {
   readonly #stream: Duplex;
   readonly #waiting: PromiseWithResolvers<string>[] = [];
   readonly #lines: string[] = [];
-  /** The beginning of a frame. */
-  #bytes: Buffer = Buffer.alloc(0);
-  #text = '';
+  #partialFrame: Buffer = Buffer.alloc(0);
+  #partialLine = '';
   #ended = false;
 
   /** @param stream from `Container.spawn` */
@@ -75,11 +74,11 @@ export class Conversation {
   }
 
   #read(chunk: Buffer): void {
-    const { payload, rest } = splitFrames(Buffer.concat([this.#bytes, chunk]));
-    this.#bytes = rest;
-    this.#text += payload.toString();
-    const lines = this.#text.split('\n');
-    this.#text = lines.pop() ?? '';
+    const { payload, rest } = splitFrames(Buffer.concat([this.#partialFrame, chunk]));
+    this.#partialFrame = rest;
+    this.#partialLine += payload.toString();
+    const lines = this.#partialLine.split('\n');
+    this.#partialLine = lines.pop() ?? '';
     for (const line of lines) {
       const waiting = this.#waiting.shift();
       if (waiting === undefined) this.#lines.push(line);
@@ -93,7 +92,7 @@ export class Conversation {
   }
 
   #explainExit(): HarnessError {
-    const rest = this.#text.trim();
+    const rest = this.#partialLine.trim();
     return new HarnessError(
       `A helper command in a container exited unexpectedly${rest === '' ? '' : `: ${rest}`}`,
     );

@@ -40,9 +40,8 @@ export class EngineError extends HarnessError {
 
 /** Without `status`, any refusal counts. Engines give 404 for something missing, and 409 for the wrong state. */
 export function isRefusal(error: unknown, status?: number): error is EngineError {
-  return (
-    error instanceof EngineError && error.status !== undefined && error.status === (status ?? error.status)
-  );
+  if (!(error instanceof EngineError) || error.status === undefined) return false;
+  return status === undefined || error.status === status;
 }
 
 /** Undefined unless the message shows that the engine is set up wrongly. */
@@ -97,14 +96,16 @@ export class DockerEngine {
     const finished = new AbortController();
     const deadline = new Promise<never>((_, reject) => {
       const expire = (): void =>
-        reject(this.#explainSilence(what, `no response in ${this.#timeoutMs / 1000} s`));
+        reject(this.#explainNoResponse(what, `no response in ${this.#timeoutMs / 1000} s`));
       finished.signal.addEventListener('abort', startTimer(this.#timeoutMs, expire));
       const stop = (): void => reject(new HarnessError(`Interrupted while waiting for Docker to ${what}.`));
       if (this.#signal?.aborted === true) stop();
       this.#signal?.addEventListener('abort', stop, { signal: finished.signal });
     });
     try {
-      this.#useVersion(apiVersions.get(this.address) ?? (await Promise.race([this.#agree(), deadline])));
+      this.#useVersion(
+        apiVersions.get(this.address) ?? (await Promise.race([this.#negotiateVersion(), deadline])),
+      );
       const response = await Promise.race([request(this.#docker), deadline]);
       this.#hasResponded = true;
       return response;
@@ -116,18 +117,19 @@ export class DockerEngine {
   }
 
   async version(): Promise<EngineVersion> {
-    const answer = await this.ask('report its version', (docker) => docker.version());
-    return { version: answer.Version, architecture: answer.Arch, kernel: answer.KernelVersion };
+    const response = await this.ask('report its version', (docker) => docker.version());
+    return { version: response.Version, architecture: response.Arch, kernel: response.KernelVersion };
   }
 
   /**
    * Agrees on the version of the API that is nearest to ours. Without a version, an engine answers in the forms of its
    * newest one, which lack fields that we read. Each engine refuses versions outside its range.
    */
-  async #agree(): Promise<string> {
+  async #negotiateVersion(): Promise<string> {
     this.#useVersion('');
     const range: Partial<Docker.DockerVersion> = await this.#docker.version();
     const { MinAPIVersion: oldest = API_VERSION, ApiVersion: newest = API_VERSION } = range;
+    // The median of the three is our version, clamped to the engine's range.
     const [, nearest] = [oldest, API_VERSION, newest].sort((a, b) =>
       a.localeCompare(b, 'en', { numeric: true }),
     );
@@ -143,13 +145,13 @@ export class DockerEngine {
 
   #explain(what: string, error: unknown): EngineError {
     const { statusCode, json } = error as { statusCode?: number; json?: { message?: string } | null };
-    if (statusCode === undefined) return this.#explainSilence(what, messageOf(error));
+    if (statusCode === undefined) return this.#explainNoResponse(what, messageOf(error));
     const reason = json?.message ?? messageOf(error);
     const explanation = [reason, remedyForSetup(reason) ?? []].flat().join('; ');
     return new EngineError(`Docker refused to ${what}: ${explanation}`, reason, statusCode);
   }
 
-  #explainSilence(what: string, reason: string): EngineError {
+  #explainNoResponse(what: string, reason: string): EngineError {
     const verb = this.#hasResponded ? 'stopped responding' : 'does not respond';
     return new EngineError(
       `Docker ${verb} at ${this.address} when asked to ${what} (${reason}). ` +

@@ -152,8 +152,8 @@ function listCandidates(
   // Docker Desktop forwards ports of its virtual machine to 127.0.0.1. A CI job in a container that was given the
   // engine's socket reaches the engine's machine at its default gateway.
   if (gateway === undefined) return [LOCAL];
-  const there = portsAt(gateway, gateway);
-  return isContainer ? [there, LOCAL] : [LOCAL, there];
+  const atGateway = portsAt(gateway, gateway);
+  return isContainer ? [atGateway, LOCAL] : [LOCAL, atGateway];
 }
 
 /** Publishes a test port as `ports` says. Returns why it cannot be reached, or undefined if it can. */

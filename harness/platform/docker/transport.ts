@@ -1,6 +1,6 @@
 /**
- * Leads dockerode and testcontainers to an endpoint. Both libraries would read DOCKER_HOST by rules of their own, and
- * know no contexts, so neither is left to find the engine itself.
+ * Connects dockerode and testcontainers to an endpoint. Left alone, both would read DOCKER_HOST by rules of their own,
+ * and would ignore Docker's contexts.
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -102,7 +102,7 @@ export function buildImage(
 }
 
 /** dockerode's reader of reports, which also decodes those of BuildKit. Its types lack it. */
-interface Following {
+interface ProgressFollower {
   followProgress(
     report: NodeJS.ReadableStream,
     done: (error: Error | null, lines: ReportLine[]) => void,
@@ -119,10 +119,12 @@ interface ReportLine {
 /** Waits for the end of a request that reports its progress. Errors arrive as lines of the report, too. */
 export function finish(docker: Docker, report: NodeJS.ReadableStream, isBuildKit = false): Promise<void> {
   return new Promise((resolve, reject) => {
-    (docker as Docker & Following).followProgress(report, (error, lines) => {
+    (docker as Docker & ProgressFollower).followProgress(report, (error, lines) => {
       const failure =
         error?.message ?? lines.map((line) => line.errorDetail?.message ?? line.error).find(Boolean);
-      const output = lines.map(({ stream = '' }) => (isBuildKit ? printedIn(stream) : stream)).join('');
+      const output = lines
+        .map(({ stream = '' }) => (isBuildKit ? decodeStepOutput(stream) : stream))
+        .join('');
       if (failure === undefined) resolve();
       else reject(new BuildError(failure.trim(), stripVTControlCharacters(output)));
     });
@@ -130,6 +132,6 @@ export function finish(docker: Docker, report: NodeJS.ReadableStream, isBuildKit
 }
 
 /** dockerode leaves what BuildKit's steps print in base64. Its other lines only tell which step runs. */
-function printedIn(line: string): string {
+function decodeStepOutput(line: string): string {
   return /^[\w+/]+=*\n$/.test(line) ? Buffer.from(line, 'base64').toString() : '';
 }

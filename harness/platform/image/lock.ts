@@ -33,7 +33,7 @@ export async function withLock<T>(path: string, options: LockOptions, work: () =
 export async function takeLock(path: string, options: LockOptions): Promise<() => void> {
   const deadline = performance.now() + options.timeoutMs;
   let waiting = false;
-  for (let owner = take(path); owner !== undefined; owner = take(path)) {
+  for (let owner = tryLock(path); owner !== undefined; owner = tryLock(path)) {
     if (performance.now() > deadline) {
       throw new HarnessError(
         `Timed out waiting for process ${owner}, which holds the lock file ${path}. ` +
@@ -50,7 +50,7 @@ export async function takeLock(path: string, options: LockOptions): Promise<() =
 }
 
 /** Takes the lock, or returns the mark of its living owner. */
-function take(path: string): string | undefined {
+function tryLock(path: string): string | undefined {
   // A hard link is created atomically, so no process ever sees a lock file without its owner's mark.
   const draft = `${path}.${process.pid}`;
   writeFileSync(draft, ownMark());
@@ -59,7 +59,7 @@ function take(path: string): string | undefined {
     return undefined;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    return findLivingOwner(path) ?? take(path);
+    return findLivingOwner(path) ?? tryLock(path);
   } finally {
     rmSync(draft, { force: true });
   }

@@ -21,7 +21,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
 export async function pullImage(engine: DockerEngine, name: string, watch: BuildWatch): Promise<void> {
   const what = `the image ${name}`;
   watch.progress(`pulling ${what}`);
-  // A broken credential helper must not keep a public image away.
+  // A broken credential helper must not prevent the pull of a public image.
   const authconfig = await findLogin(engine, findRegistry(name)).catch(() => undefined);
   const pull = (): Promise<void> =>
     engine.within(PULL_TIMEOUT_MS, watch.signal).ask(`pull ${what}`, async (docker) => {

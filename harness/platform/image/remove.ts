@@ -25,10 +25,8 @@ export async function builtImages(engine: DockerEngine): Promise<BuiltImage[]> {
     .flatMap(({ Id, RepoTags, Labels, Size: bytes }) => {
       const tags = (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>');
       const isUntaggedBuild = tags.length === 0 && LABEL.built in Object(Labels);
-      return (isUntaggedBuild ? [Id] : tags.filter((tag) => OWN_TAG.test(tag))).map((name) => ({
-        name,
-        bytes,
-      }));
+      const names = isUntaggedBuild ? [Id] : tags.filter((tag) => OWN_TAG.test(tag));
+      return names.map((name) => ({ name, bytes }));
     });
 }
 

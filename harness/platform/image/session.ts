@@ -11,10 +11,10 @@ import { promisify } from 'node:util';
 import type Docker from 'dockerode';
 
 /** An empty response to these calls means "alive", and "no login". */
-const ANSWERED = ['/grpc.health.v1.Health/Check', '/moby.filesync.v1.Auth/Credentials'];
+const IMPLEMENTED_CALLS = ['/grpc.health.v1.Health/Check', '/moby.filesync.v1.Auth/Credentials'];
 /** A gRPC frame with a message of no bytes. */
-const EMPTY = Buffer.alloc(5);
-const [OK, UNIMPLEMENTED] = ['0', '12'];
+const EMPTY_MESSAGE = Buffer.alloc(5);
+const GRPC_STATUS = { ok: '0', unimplemented: '12' };
 
 interface Session {
   readonly id: string;
@@ -36,11 +36,13 @@ export async function openSession(docker: Docker, abortSignal: AbortSignal): Pro
   // If the connection breaks, the build reports it.
   const session = performServerHandshake(socket).on('error', () => undefined);
   session.on('stream', (call, { ':path': path = '' }) => {
-    const isAnswered = ANSWERED.includes(path);
+    const isImplemented = IMPLEMENTED_CALLS.includes(path);
     call.on('error', () => undefined).resume();
     call.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
-    call.once('wantTrailers', () => call.sendTrailers({ 'grpc-status': isAnswered ? OK : UNIMPLEMENTED }));
-    call.end(isAnswered ? EMPTY : undefined);
+    call.once('wantTrailers', () =>
+      call.sendTrailers({ 'grpc-status': isImplemented ? GRPC_STATUS.ok : GRPC_STATUS.unimplemented }),
+    );
+    call.end(isImplemented ? EMPTY_MESSAGE : undefined);
   });
   // Node.js reads the first bytes in the next tick, and throws if the session is gone by then.
   await setImmediate();

@@ -1,6 +1,6 @@
 /**
- * A server's files, which are reset before each run. PostgreSQL has a thousand, and a run changes a few. So each
- * restored file gets a modification time long ago, and is written again only if it has another.
+ * A server's files, which are reset before each run. PostgreSQL has a thousand files, and a run changes only a few. So
+ * each restored file gets a fixed modification time in the past, and is rewritten only if that time has changed.
  */
 import { hash } from 'node:crypto';
 import {
@@ -19,7 +19,7 @@ import type { LocalUser } from './user.ts';
 /** The files and directories in a directory, by name. */
 export type Snapshot = ReadonlyMap<string, Buffer | Snapshot>;
 
-const UNCHANGED = new Date(Date.UTC(2000, 0, 1));
+const RESTORED_TIME = new Date(Date.UTC(2000, 0, 1));
 
 export class DataDirectory {
   readonly path: string;
@@ -48,7 +48,7 @@ export class DataDirectory {
 
   restore(content: Snapshot | Buffer, path = this.path): void {
     const found = lstatSync(path, { throwIfNoEntry: false });
-    const isChanged = found?.mtimeMs !== UNCHANGED.getTime();
+    const isChanged = found?.mtimeMs !== RESTORED_TIME.getTime();
     if (Buffer.isBuffer(content)) {
       if (!isChanged) return;
       // Truncating a file makes ext4 write it to the disk.
@@ -66,6 +66,6 @@ export class DataDirectory {
       if (!isChanged) return;
     }
     if (this.owner !== undefined) chownSync(path, this.owner.uid, this.owner.gid);
-    utimesSync(path, UNCHANGED, UNCHANGED);
+    utimesSync(path, RESTORED_TIME, RESTORED_TIME);
   }
 }

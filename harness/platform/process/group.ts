@@ -38,6 +38,7 @@ export function membersOf({ leader, tag }: Group, table = listProcesses()): Proc
   const isTagged = (entry: ProcessEntry): boolean =>
     tag !== undefined && !(Number(entry.start) < leaderStart) && entry.carries(tag);
   const members = new Set(table.filter((entry) => entry.mark === leader || isTagged(entry)));
+  // The loop also visits the members that it adds.
   for (const { pid, group } of members) {
     for (const other of [...(children.get(pid) ?? []), ...(groups.get(group) ?? [])]) members.add(other);
     groups.delete(group);
@@ -47,10 +48,11 @@ export function membersOf({ leader, tag }: Group, table = listProcesses()): Proc
 
 /** Sends SIGKILL to all members, and returns those that got it. */
 export function killGroup(group: Group): ProcessEntry[] {
-  // All are stopped first, so that none starts a child or reacts to the death of another.
+  // All are stopped first, so that none starts a child or reacts to another's death. This repeats until no new one
+  // appears.
   const stopped = new Map<string, ProcessEntry>();
-  for (let before = -1; before < stopped.size;) {
-    before = stopped.size;
+  for (let countBefore = -1; countBefore < stopped.size;) {
+    countBefore = stopped.size;
     for (const member of membersOf(group)) if (send(member.pid, 'SIGSTOP')) stopped.set(member.mark, member);
   }
   // Children go first: the system wakes a stopped process group whose parent has died.

@@ -1,10 +1,11 @@
 /**
  * A disk that can lose power: ext4 on a loop device. The device's image has only what the kernel has written out, so a
- * copy of the image is the disk after a power failure. A cut mounts that copy, which replays the journal as a reboot
- * would, and puts its files in place of the live ones.
+ * copy of the image is the disk after a power failure. `cut` mounts that copy, which replays the journal as a reboot
+ * would, and puts its files in place of the live ones. The *canary* is a file that shows whether unsynced writes were
+ * lost.
  *
- * The live file system is never shut down or unmounted. So containers that have mounted it can stay, and no program
- * sees an I/O error. The directory must be one of `RunMarks`, which unmounts it.
+ * The live file system is never unmounted, so containers can keep it mounted, and no program sees an I/O error. The
+ * directory must come from `RunMarks`, which unmounts it in the end.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -39,8 +40,8 @@ export class LoopDisk {
   readonly #live: string;
   /** The kernel's counters of the loop device. */
   readonly #counters: string;
-  /** What the canary holds durably. */
-  #synced = '';
+  /** The canary's content at the last flush. Empty before the first. */
+  #syncedCanary = '';
 
   /** Makes and mounts the disk. Call `flush` before the first cut. */
   constructor(directory: string, sizeMiB: number) {
@@ -68,9 +69,9 @@ export class LoopDisk {
   async flush(): Promise<void> {
     await run('sync', '-f', this.#live);
     // The canary is synced now and not at the cut, where its commit would save the program's renames too.
-    const flag = this.#synced === '' ? 'w' : 'r+';
-    this.#synced = randomUUID();
-    await writeFile(join(this.#live, CANARY), this.#synced, { flag, flush: true });
+    const flag = this.#syncedCanary === '' ? 'w' : 'r+';
+    this.#syncedCanary = randomUUID();
+    await writeFile(join(this.#live, CANARY), this.#syncedCanary, { flag, flush: true });
   }
 
   /**
@@ -80,22 +81,23 @@ export class LoopDisk {
    * @param kill ends all programs that write to the disk. That flushes nothing.
    */
   async cut(kill: () => Promise<void>): Promise<boolean> {
-    const [copy, after] = ['copy', 'after'].map((name) => join(this.#directory, name));
+    const copy = join(this.#directory, 'copy');
+    const recovered = join(this.#directory, 'after');
     const unsynced = randomUUID();
     await writeFile(join(this.#live, CANARY), unsynced, { flag: 'r+' });
     await kill();
     await this.#copyImage(copy);
-    mkdirSync(after, { recursive: true });
-    await run('mount', ...MOUNT, copy, after);
+    mkdirSync(recovered, { recursive: true });
+    await run('mount', ...MOUNT, copy, recovered);
     try {
-      removeOthers(this.#live, after);
-      await run('cp', '-a', '--sparse=always', `${after}/.`, this.#live);
+      removeLostFiles(this.#live, recovered);
+      await run('cp', '-a', '--sparse=always', `${recovered}/.`, this.#live);
     } finally {
-      await run('umount', '--lazy', after);
+      await run('umount', '--lazy', recovered);
       await rm(copy);
     }
     const found = await readFile(join(this.#live, CANARY), 'utf8').catch(messageOf);
-    if (found !== this.#synced && found !== unsynced)
+    if (found !== this.#syncedCanary && found !== unsynced)
       throw new HarnessError(
         `The disk in ${this.#directory} has lost a synced file, ` +
           'so it cannot simulate a power failure correctly. Try a different machine or kernel.',
@@ -140,17 +142,17 @@ function hasFile(directory: string): boolean {
 }
 
 /**
- * Removes each entry of `live` unless `after` has the same file or directory there. `cp` then overwrites the rest in
- * place, so files keep their identity, by which a flipped bit is found again (cluster/directory.ts).
+ * Removes each entry of `live` unless `recovered` has the same file or directory there. `cp` then overwrites the rest
+ * in place, so files keep their identity, by which a flipped bit is found again (cluster/directory.ts).
  */
-function removeOthers(live: string, after: string): void {
+function removeLostFiles(live: string, recovered: string): void {
   for (const name of readdirSync(live)) {
-    const [current, durable] = [live, after].map((root) =>
+    const [current, durable] = [live, recovered].map((root) =>
       lstatSync(join(root, name), { throwIfNoEntry: false }),
     );
     const isSame = current !== undefined && current.ino === durable?.ino;
     if (isSame && current.isDirectory() && durable.isDirectory())
-      removeOthers(join(live, name), join(after, name));
+      removeLostFiles(join(live, name), join(recovered, name));
     else if (!(isSame && current.isFile() && durable.isFile())) rmSync(join(live, name), { recursive: true });
   }
 }

@@ -110,20 +110,21 @@ export function listDeadRuns(): { runId: string; file: string; record: z.infer<t
 
 /** Ends the nodes of runs whose owner is dead, and removes what they have left; returns one line for each action. */
 export function reapMarked(): string[] {
-  const done: string[] = [];
+  const actions: string[] = [];
   removeUnfinished(ensureMarksDirectory());
   for (const { runId, file, record } of listDeadRuns()) {
     for (const [node, leader] of Object.entries(record.nodes)) {
       const group = { leader, tag: record.tags[node] };
       for (const path of removeMappedFiles(membersOf(group), record.startedMs ?? Infinity))
-        done.push(`removed leftover shared memory ${path} (${node} of ${runId})`);
+        actions.push(`removed leftover shared memory ${path} (${node} of ${runId})`);
       for (const { mark } of killGroup(group))
-        done.push(`killed leftover process ${mark} (${node} of ${runId})`);
+        actions.push(`killed leftover process ${mark} (${node} of ${runId})`);
     }
-    for (const id of removeRecord(file)) done.push(`removed leftover shared memory segment ${id} (${runId})`);
-    done.push(`removed the record of run ${runId}, whose splitbrain process has exited`);
+    for (const id of removeRecord(file))
+      actions.push(`removed leftover shared memory segment ${id} (${runId})`);
+    actions.push(`removed the record of run ${runId}, whose splitbrain process has exited`);
   }
-  return done;
+  return actions;
 }
 
 /** Removes records whose writer died before they were complete. */

@@ -52,7 +52,7 @@ export class NodeProcess {
   #paused = false;
   /** Share of a processor. Below 1, the process is stopped for part of the time. */
   #share = 1;
-  #cycle: DutyCycle | undefined;
+  #dutyCycle: DutyCycle | undefined;
   /** A process that the harness stops only for a moment still counts as `running`. */
   #isStoppedBriefly = false;
   /** Signals are sent one after another, each when the last has taken effect. */
@@ -79,7 +79,7 @@ export class NodeProcess {
     this.#child.stdin?.on('error', () => undefined);
     const closed = new Promise((resolve) => this.#child.once('close', resolve));
     this.ended = new Promise((resolve) => {
-      this.#child.once('exit', () => resolve(this.#endOthers(closed)));
+      this.#child.once('exit', () => resolve(this.#killRemaining(closed)));
       this.#child.once('error', ({ message }) => {
         this.#failure = message;
         resolve();
@@ -141,7 +141,7 @@ export class NodeProcess {
 
   /** Ends all processes at once, also when paused; resolves when they have ended. */
   async kill(): Promise<void> {
-    this.#cycle?.end();
+    this.#dutyCycle?.end();
     if (!this.isDown) {
       this.#signalGroup('SIGSTOP');
       this.#killed ??= killGroup(this.#group);
@@ -162,9 +162,9 @@ export class NodeProcess {
 
   pause(): Promise<void> {
     return this.#enqueue(async () => {
-      this.#cycle?.end();
+      this.#dutyCycle?.end();
       this.#paused = true;
-      await this.#signal('SIGSTOP', 'paused');
+      await this.#signalUntil('SIGSTOP', 'paused');
     });
   }
 
@@ -187,14 +187,14 @@ export class NodeProcess {
   whileStill<T>(act: () => T): Promise<T> {
     return this.#enqueue(async () => {
       if (this.#paused || this.isDown) return act();
-      this.#cycle?.end();
+      this.#dutyCycle?.end();
       this.#isStoppedBriefly = true;
       // A program may crash on its damaged files at any moment. That is not an error, since it cannot interfere.
       const unlessDown = (error: unknown): void => {
         if (!this.isDown) throw error;
       };
       try {
-        await this.#signal('SIGSTOP', 'paused').catch(unlessDown);
+        await this.#signalUntil('SIGSTOP', 'paused').catch(unlessDown);
         return act();
       } finally {
         await this.#continue().catch(unlessDown);
@@ -204,11 +204,11 @@ export class NodeProcess {
 
   /** Lets the process run again, within its share. */
   async #continue(): Promise<void> {
-    this.#cycle?.end();
-    await this.#signal('SIGCONT', 'running');
+    this.#dutyCycle?.end();
+    await this.#signalUntil('SIGCONT', 'running');
     this.#isStoppedBriefly = this.#share < 1;
     if (this.#isStoppedBriefly)
-      this.#cycle = new DutyCycle(this.#share, (signal) => this.#signalGroup(signal));
+      this.#dutyCycle = new DutyCycle(this.#share, (signal) => this.#signalGroup(signal));
   }
 
   #leaderState(): NodeState {
@@ -224,7 +224,7 @@ export class NodeProcess {
   }
 
   /** Sends the signal until it has its effect on all processes, including those that were started meanwhile. */
-  async #signal(signal: NodeJS.Signals, wanted: NodeState): Promise<void> {
+  async #signalUntil(signal: NodeJS.Signals, wanted: NodeState): Promise<void> {
     const startMs = performance.now();
     for (let attempt = 1; !this.isDown;) {
       this.#signalGroup(signal);
@@ -251,8 +251,8 @@ export class NodeProcess {
     throw new HarnessError(`${this.#node} is down (${this.end}), so it cannot receive ${signal}`);
   }
 
-  async #endOthers(closed: Promise<unknown>): Promise<void> {
-    this.#cycle?.end();
+  async #killRemaining(closed: Promise<unknown>): Promise<void> {
+    this.#dutyCycle?.end();
     const others = this.#killed ?? killGroup(this.#group);
     this.#signalGroup('SIGKILL');
     this.#leftOthers = !this.wasKilled && others.length > 0;

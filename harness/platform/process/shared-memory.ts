@@ -50,9 +50,9 @@ export function removeMappedFiles(owners: readonly ProcessEntry[], sinceMs: numb
   const others = listProcesses().filter(({ mark }) => owners.every((owner) => owner.mark !== mark));
   const shared = new Set(others.flatMap(listMappedFiles));
   const isNew = (file: string): boolean => (attempt(() => statSync(file).birthtimeMs) ?? 0) >= sinceMs;
-  const own = mapped.filter((file) => !shared.has(file) && isNew(file));
-  for (const file of own) attempt(() => rmSync(file));
-  return own.filter((file) => !existsSync(file));
+  const removable = mapped.filter((file) => !shared.has(file) && isNew(file));
+  for (const file of removable) attempt(() => rmSync(file));
+  return removable.filter((file) => !existsSync(file));
 }
 
 function listMappedFiles({ pid }: ProcessEntry): string[] {

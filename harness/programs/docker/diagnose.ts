@@ -51,12 +51,12 @@ export async function diagnoseDocker(find = findEngine): Promise<Finding[]> {
     return [{ name: 'Docker engine', status: 'ok', detail }, ...found.flat()];
   } catch (error) {
     const detail = error instanceof EngineError ? error.reason : messageOf(error);
-    const remedy = isRefusal(error) ? (remedyForSetup(detail) ?? FIX_REFUSAL) : remedyForSilence(detail);
+    const remedy = isRefusal(error) ? (remedyForSetup(detail) ?? FIX_REFUSAL) : remedyForNoResponse(detail);
     return [{ name: 'Docker engine', status: 'missing', detail, cost: NO_CONTAINERS, remedy }];
   }
 }
 
-function remedyForSilence(detail: string): string {
+function remedyForNoResponse(detail: string): string {
   return /EACCES/.test(detail) ? remedyFor(detail) : (setupObstacle() ?? 'splitbrain doctor --fix');
 }
 
@@ -179,8 +179,8 @@ function diagnoseLimits(info: Record<string, unknown>): Finding {
     const cost = 'pauses, CPU starvation and out-of-memory faults cannot be injected into containers';
     return { name, status: 'limited', detail, cost, remedy: CGROUP_REMEDY };
   }
-  const lacking = Object.keys(LIMITS).filter((limit) => info[LIMITS[limit][0]] !== true);
-  if (lacking.length === 0)
+  const missingLimits = Object.keys(LIMITS).filter((limit) => info[LIMITS[limit][0]] !== true);
+  if (missingLimits.length === 0)
     return {
       name,
       status: 'ok',
@@ -189,8 +189,8 @@ function diagnoseLimits(info: Record<string, unknown>): Finding {
   return {
     name,
     status: 'limited',
-    detail: `the kernel does not limit ${lacking.join(', ')} of containers`,
-    cost: lacking.map((limit) => LIMITS[limit][1]).join('; '),
+    detail: `the kernel does not limit ${missingLimits.join(', ')} of containers`,
+    cost: missingLimits.map((limit) => LIMITS[limit][1]).join('; '),
     remedy:
       'boot a kernel with the cgroup controllers for CPU and memory enabled (cgroup_enable=memory swapaccount=1)',
   };

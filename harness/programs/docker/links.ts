@@ -26,8 +26,8 @@ export class DockerLinks {
   readonly #cuts = new Map<string, Link>();
   readonly #shapes = new Map<string, { readonly link: Link; readonly shape: LinkShape }>();
   #halfOpen: (HalfOpen & { readonly until: number })[] = [];
-  /** Whether the kernel has netem; undefined until it matters. */
-  #netem: boolean | undefined;
+  /** Undefined until a fault needs netem and a node has tested for it. */
+  #hasNetem: boolean | undefined;
 
   constructor(onNetwork: OnNetwork) {
     this.#onNetwork = onNetwork;
@@ -41,7 +41,7 @@ export class DockerLinks {
       cuts: [...this.#cuts.values()],
       halfOpen: this.#halfOpen,
       shapes: new Map(shaped.map(({ link, shape }) => [link.to, shape])),
-      netem: this.#netem === true,
+      netem: this.#hasNetem === true,
     };
   }
 
@@ -86,10 +86,10 @@ export class DockerLinks {
   /** Tests for netem on one of these nodes. All nodes share one kernel. */
   async #findNetem(nodes: readonly NodeId[]): Promise<void> {
     for (const node of nodes) {
-      if (this.#netem !== undefined) return;
-      this.#netem = await this.#onNetwork(node, (network) => network.hasNetem());
+      if (this.#hasNetem !== undefined) return;
+      this.#hasNetem = await this.#onNetwork(node, (network) => network.hasNetem());
     }
-    if (this.#netem !== undefined) noteNetem(this.#netem);
+    if (this.#hasNetem !== undefined) noteNetem(this.#hasNetem);
   }
 
   async #apply(nodes: readonly NodeId[]): Promise<void> {

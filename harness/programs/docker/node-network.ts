@@ -73,8 +73,7 @@ export class NodeNetwork {
   #incarnations = 0;
   /** What is set up in the container since its last start. Features that were never needed are left alone. */
   #installed = { redirects: false, queues: false, hosts: '' };
-  /** Whether changes made during a pause are still to be applied when the node resumes. */
-  #pending = false;
+  #isApplyDueOnResume = false;
 
   constructor(node: NetworkOwner, options: NodeNetworkOptions) {
     this.#node = node;
@@ -93,7 +92,7 @@ export class NodeNetwork {
   /** Starts the shell, and the agent if links are disturbed, after the node's program has started. */
   async started(): Promise<void> {
     // The shell is opened now, so that the first fault need not wait for it.
-    await this.#require(':');
+    await this.#runUnlessDown(':');
     if (this.#listAgentLinks().length > 0) await this.apply();
   }
 
@@ -101,22 +100,23 @@ export class NodeNetwork {
   async apply(): Promise<void> {
     const wanted = this.#listAgentLinks();
     const before = this.#agentLinks;
-    const leaving = before.filter(({ listen }) => !wanted.some((link) => link.listen === listen));
-    const coming = wanted.filter(({ listen }) => !before.some((link) => link.listen === listen));
-    this.#pending = this.#node.isPaused;
-    if (!this.#node.isPaused && (wanted.length > 0 || leaving.length > 0)) {
+    const removed = before.filter(({ listen }) => !wanted.some((link) => link.listen === listen));
+    const added = wanted.filter(({ listen }) => !before.some((link) => link.listen === listen));
+    this.#isApplyDueOnResume = this.#node.isPaused;
+    if (!this.#node.isPaused && (wanted.length > 0 || removed.length > 0)) {
       // Connections are redirected to the agent until the new rules apply, so it keeps serving the links being removed.
-      await this.#configureAgent([...wanted, ...leaving.map((link) => ({ ...link, shape: {} }))]);
+      await this.#configureAgent([...wanted, ...removed.map((link) => ({ ...link, shape: {} }))]);
     }
     await this.#applyScript();
-    if (coming.length > 0) await this.reset(coming.map(({ to }) => to));
-    if (!this.#node.isPaused && leaving.length > 0) await this.#configureAgent(wanted);
+    // A redirect applies only to new connections, so the open ones are reset.
+    if (added.length > 0) await this.reset(added.map(({ to }) => to));
+    if (!this.#node.isPaused && removed.length > 0) await this.#configureAgent(wanted);
   }
 
   async #applyScript(): Promise<void> {
     const before = { ...this.#installed };
     try {
-      await this.#require(this.#createScript(false, !this.#node.isPaused));
+      await this.#runUnlessDown(this.#createScript(false, !this.#node.isPaused));
     } catch (error) {
       this.#installed = before;
       throw error;
@@ -124,18 +124,18 @@ export class NodeNetwork {
   }
 
   async resumed(): Promise<void> {
-    if (this.#pending) await this.apply();
+    if (this.#isApplyDueOnResume) await this.apply();
   }
 
   /** Breaks the connections that the node has dialled to these peers. */
   async reset(receivers: readonly NodeId[]): Promise<void> {
-    await this.#kill(receivers, 'dport');
+    await this.#endConnections(receivers, 'dport');
   }
 
   /** The ports of these peers' connections to this node. */
   async portsFrom(senders: readonly NodeId[]): Promise<HalfOpen[]> {
     const ips = senders.map((node) => this.#ip(node));
-    const open = parseConnections(await this.#require(createListScript(ips, 'sport')));
+    const open = parseConnections(await this.#runUnlessDown(createListScript(ips, 'sport')));
     return open.flatMap(({ there }) => {
       const from = senders.find((node) => this.#ip(node) === there.ip);
       return from === undefined ? [] : [{ link: { from, to: this.#options.id }, port: there.port }];
@@ -144,13 +144,13 @@ export class NodeNetwork {
 
   /** Ends the connections from these peers. The rules for half-open connections keep the peers from noticing. */
   async forget(senders: readonly NodeId[]): Promise<void> {
-    await this.#kill(senders, 'sport');
+    await this.#endConnections(senders, 'sport');
   }
 
   /** Whether the kernel has netem; undefined when the node cannot be asked. */
   async hasNetem(): Promise<boolean | undefined> {
     const works = 'netem works';
-    return (await this.#run(`if ${NETEM_TRIAL}; then echo ${works}; fi`))?.includes(works);
+    return (await this.#tryRun(`if ${NETEM_TRIAL}; then echo ${works}; fi`))?.includes(works);
   }
 
   close(): void {
@@ -159,7 +159,7 @@ export class NodeNetwork {
     this.#shell = undefined;
     this.#agent = undefined;
     this.#agentLinks = [];
-    this.#pending = false;
+    this.#isApplyDueOnResume = false;
   }
 
   /** Only a script that runs inside the container can change its files. */
@@ -217,29 +217,29 @@ export class NodeNetwork {
     } catch (error) {
       // The agent dies with its node.
       if ((await stateAfterFailure(error, 'running', () => this.#node.state())) === 'paused')
-        this.#pending = true;
+        this.#isApplyDueOnResume = true;
     }
   }
 
   async #startAgent(container: Container): Promise<Agent<LinkAgent>> {
     const script = await (agentScript ??= bundleScript(moduleBeside(import.meta.url, './agent-main')));
     const end = randomUUID();
-    await this.#require(`cat > ${AGENT_PATH} <<'${end}'\n${script}\n${end}`);
+    await this.#runUnlessDown(`cat > ${AGENT_PATH} <<'${end}'\n${script}\n${end}`);
     return new Agent(await container.spawn(['node', AGENT_PATH], `${AGENT_USER}:${AGENT_USER}`));
   }
 
-  async #kill(peers: readonly NodeId[], side: Side): Promise<void> {
+  async #endConnections(peers: readonly NodeId[], side: Side): Promise<void> {
     const ips = peers.map((node) => this.#ip(node));
-    await endConnections(this.#options.id, ips, side, (script) => this.#require(script));
+    await endConnections(this.#options.id, ips, side, (script) => this.#runUnlessDown(script));
   }
 
   /** The script's output, or no lines if the node is down. Rejects with a HarnessError for any other failure. */
-  async #require(script: string): Promise<string[]> {
-    return (await this.#run(script)) ?? [];
+  async #runUnlessDown(script: string): Promise<string[]> {
+    return (await this.#tryRun(script)) ?? [];
   }
 
-  /** Like `#require`, but returns undefined when the node is down. */
-  async #run(script: string, isPaused = this.#node.isPaused): Promise<string[] | undefined> {
+  /** Like `#runUnlessDown`, but returns undefined when the node is down. */
+  async #tryRun(script: string, isPaused = this.#node.isPaused): Promise<string[] | undefined> {
     const { container } = this.#node;
     if (container === undefined) return undefined;
     try {
@@ -254,10 +254,10 @@ export class NodeNetwork {
       if (found === 'down') return undefined;
       if (found === 'paused') {
         // Files and the agent cannot be reached from another container; they follow when the node resumes.
-        this.#pending = true;
+        this.#isApplyDueOnResume = true;
         this.#installed.hosts = '';
       }
-      return this.#run(script, found === 'paused');
+      return this.#tryRun(script, found === 'paused');
     }
   }
 

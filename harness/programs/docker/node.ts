@@ -59,8 +59,11 @@ export class DockerNode {
   #silentExits = '';
   #restarts = 0;
   #processorShare = 1;
-  /** The change to the limit of descriptors that is still to be applied. */
-  #descriptors: keyof typeof DESCRIPTOR_SCRIPTS | undefined;
+  /**
+   * The script to run whenever the node starts or resumes. `limit` stays set until it is lifted, and `restore` runs
+   * once.
+   */
+  #descriptorChange: keyof typeof DESCRIPTOR_SCRIPTS | undefined;
   /** The files as they are in the container, by path. */
   #written = new Map<string, string>();
   readonly #serially = oneAtATime();
@@ -91,13 +94,13 @@ export class DockerNode {
 
   /** Call it after a fault has used up the node's memory. */
   async diedOfMemory(): Promise<boolean> {
-    return diedOfMemory(await this.#created.inspect());
+    return diedOfMemory(await this.#requiredContainer.inspect());
   }
 
   /** Sends SIGKILL, also to a paused node. */
   kill(): Promise<void> {
     return this.#serially(async () => {
-      await this.#created.kill();
+      await this.#requiredContainer.kill();
       this.#wasKilled = true;
       this.isPaused = false;
     });
@@ -124,7 +127,7 @@ export class DockerNode {
         await Promise.all([this.#network.started(), this.#waitUntilReady(signal)]);
       } else {
         await this.#launch(signal);
-        await this.#applyShare();
+        await this.#applyCpuLimit();
       }
       await this.#applyDescriptors();
       this.#restarts++;
@@ -133,14 +136,14 @@ export class DockerNode {
 
   pause(): Promise<void> {
     return this.#serially(async () => {
-      await this.#created.pause();
+      await this.#requiredContainer.pause();
       this.isPaused = true;
     });
   }
 
   resume(): Promise<void> {
     return this.#serially(async () => {
-      await this.#created.resume();
+      await this.#requiredContainer.resume();
       this.isPaused = false;
       await this.#network.resumed();
       await this.#applyDescriptors();
@@ -151,7 +154,7 @@ export class DockerNode {
   throttle(share: number): Promise<void> {
     return this.#serially(async () => {
       this.#processorShare = share;
-      await this.#applyShare();
+      await this.#applyCpuLimit();
     });
   }
 
@@ -169,7 +172,7 @@ export class DockerNode {
   /** Sets or lifts the limit on opening files and connections. A node that is paused or down gets it when it runs. */
   limitDescriptors(limited: boolean): Promise<void> {
     return this.#serially(async () => {
-      this.#descriptors = limited ? 'limit' : 'restore';
+      this.#descriptorChange = limited ? 'limit' : 'restore';
       await this.#applyDescriptors();
     });
   }
@@ -200,7 +203,7 @@ export class DockerNode {
   async collectDisk(directory: string): Promise<void> {
     if (this.container === undefined) return;
     await mkdir(directory, { recursive: true });
-    await this.#created.askPatiently('copy the files of', async (container) => {
+    await this.#requiredContainer.askPatiently('copy the files of', async (container) => {
       await unpackLive(() => container.getArchive({ path: DATA_DIRECTORY }), directory);
     });
   }
@@ -240,22 +243,27 @@ export class DockerNode {
       failed.abort();
       // Waits until the container exists, because the clean-up would miss one that is still being created.
       await settledWithin(Promise.race([created.promise, started]), CREATE_TIMEOUT_MS);
-      if (isPortConflict(error)) await this.#discard();
+      if (isPortConflict(error)) await this.#removeContainer();
       throw error;
     }
   }
 
   /** The kernel's scheduler gives the node this share of each tenth of a second. */
-  async #applyShare(): Promise<void> {
+  async #applyCpuLimit(): Promise<void> {
     if (this.container === undefined) return;
     await setLimits(this.#options.id, this.container, createCpuLimits(this.#processorShare));
   }
 
   async #applyDescriptors(): Promise<void> {
-    if (this.#descriptors === undefined || this.container === undefined) return;
-    const command = ['sh', '-e', '-c', `read -r pid < ${PID_PATH}\n${DESCRIPTOR_SCRIPTS[this.#descriptors]}`];
+    if (this.#descriptorChange === undefined || this.container === undefined) return;
+    const command = [
+      'sh',
+      '-e',
+      '-c',
+      `read -r pid < ${PID_PATH}\n${DESCRIPTOR_SCRIPTS[this.#descriptorChange]}`,
+    ];
     if (!(await this.#runInside(command, 'its limit of open files could not be changed'))) return;
-    if (this.#descriptors === 'restore') this.#descriptors = undefined;
+    if (this.#descriptorChange === 'restore') this.#descriptorChange = undefined;
   }
 
   #filesOfNextStart(): Map<string, string> {
@@ -267,19 +275,19 @@ export class DockerNode {
   async #putFiles(files: ReadonlyMap<string, string>): Promise<void> {
     const changed = new Map([...files].filter(([path, text]) => this.#written.get(path) !== text));
     if (changed.size === 0) return;
-    await this.#created.putFiles(changed);
+    await this.#requiredContainer.putFiles(changed);
     for (const [path, text] of changed) this.#written.set(path, text);
   }
 
   async #recordExit(): Promise<void> {
-    const state = await this.#created.inspect();
+    const state = await this.#requiredContainer.inspect();
     if (!state.Running) this.#silentExits += silentExitLine(await this.log(), describeExit(state));
   }
 
   async #startAgain(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#created.start();
+        await this.#requiredContainer.start();
         return;
       } catch (error) {
         if (!isPortConflict(error)) throw error;
@@ -307,7 +315,7 @@ export class DockerNode {
 
   async #failIfEnded(): Promise<void> {
     if (this.container === undefined) return;
-    const state = await this.#created.inspect();
+    const state = await this.#requiredContainer.inspect();
     if (state.Status !== 'exited' && state.Status !== 'dead') return;
     throw this.#error(
       `its program exited with ${describeExit(state)} before it was ready. ${await this.#quoteLog()}`,
@@ -339,7 +347,7 @@ export class DockerNode {
   ): Promise<boolean> {
     const { engine } = this.#options.infra;
     try {
-      const { exitCode, output } = await execIn(engine, this.#created.id, command, environment);
+      const { exitCode, output } = await execIn(engine, this.#requiredContainer.id, command, environment);
       if (exitCode !== 0) throw this.#error(`${problem}: ${output.trim()}`);
       return true;
     } catch (error) {
@@ -349,21 +357,21 @@ export class DockerNode {
   }
 
   async log(): Promise<string> {
-    return this.#created.log();
+    return this.#requiredContainer.log();
   }
 
   writeFaultFile(text: string): Promise<void> {
     return this.writeFile(FAULT_STATE_PATH, text);
   }
 
-  async #discard(): Promise<void> {
+  async #removeContainer(): Promise<void> {
     if (this.container === undefined) return;
     await this.container.remove();
     this.container = undefined;
     this.#incarnation--;
   }
 
-  get #created(): Container {
+  get #requiredContainer(): Container {
     if (this.container === undefined) throw this.#error('it was never started');
     return this.container;
   }

@@ -96,7 +96,7 @@ async function waitForRunningDockerd(
   const hasEnded = (): boolean => findRunningDockerd() === undefined;
   if (await eventually(async () => hasEnded() || (await answers(engine)), UNTIL_READY)) return !hasEnded();
   throw new HarnessError(
-    `${describeSilence(engine)}; stop the dockerd that runs as process ${pid}, and try again`,
+    `${describeTimeout(engine)}; stop the dockerd that runs as process ${pid}, and try again`,
   );
 }
 
@@ -134,10 +134,10 @@ export async function startDaemon(
 async function waitUntilReady(engine: DockerEngine, ended: () => string | undefined): Promise<void> {
   const isDecided = (isUp: boolean): boolean => isUp || ended() !== undefined;
   if (await poll(() => answers(engine), isDecided, UNTIL_READY)) return;
-  throw new HarnessError(ended() ?? describeSilence(engine));
+  throw new HarnessError(ended() ?? describeTimeout(engine));
 }
 
-function describeSilence(engine: DockerEngine): string {
+function describeTimeout(engine: DockerEngine): string {
   return `no response at ${engine.address} in ${READY_TIMEOUT_MS / 1000} s`;
 }
 

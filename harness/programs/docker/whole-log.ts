@@ -1,6 +1,7 @@
 /**
  * Reads all that a running container has written so far. The engine copies output to its log with a delay, and the last
- * line may be the error that fails the run. So a mark follows the output, and the log is read until it has that mark.
+ * line may be the error that fails the run. So a marker is written to the output, and the log is read until the marker
+ * appears.
  */
 import { randomUUID } from 'node:crypto';
 import { messageOf } from '../../base/errors.ts';

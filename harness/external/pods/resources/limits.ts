@@ -62,9 +62,9 @@ export class Limits {
   /** A share of 1 restores the container's own limit. */
   async throttle(share: number): Promise<void> {
     const { CpuQuota = 0, CpuPeriod } = await this.#readOriginalSettings();
-    const isOwn = share >= 1 && CpuQuota > 0;
+    const restoresOwnLimit = share >= 1 && CpuQuota > 0;
     await this.#set(
-      isOwn ? { CpuQuota, CpuPeriod } : createCpuLimits(share * (await this.#readNormalSpeed())),
+      restoresOwnLimit ? { CpuQuota, CpuPeriod } : createCpuLimits(share * (await this.#readNormalSpeed())),
     );
   }
 

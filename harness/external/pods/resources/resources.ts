@@ -50,7 +50,7 @@ export class Resources {
   readonly #options: ResourcesOptions;
   readonly #tools: Tools;
   readonly #limits = new Map<NodeId, Limits>();
-  readonly #full = new Set<NodeId>();
+  readonly #nodesWithFullDisk = new Set<NodeId>();
   /** The last potentially fatal fault on each program since it started. */
   readonly #fatalFaults = new Map<NodeId, string>();
   #image: string | undefined;
@@ -87,7 +87,8 @@ export class Resources {
   /** Call when the program exits. Returns the fault that explains the exit, even if that fault is already over. */
   causeOfExit(node: NodeId): string | undefined {
     const cause = this.#fatalFaults.get(node);
-    if (this.#full.has(node)) this.#fatalFaults.set(node, 'full disk');
+    // A disk that is still full also explains the next exit.
+    if (this.#nodesWithFullDisk.has(node)) this.#fatalFaults.set(node, 'full disk');
     else this.#fatalFaults.delete(node);
     return cause;
   }
@@ -106,11 +107,11 @@ export class Resources {
   async breakDisk(node: NodeId, { full: isFull = false }: DiskTrouble): Promise<void> {
     this.#require('disk-full');
     if (isFull) {
-      this.#full.add(node);
+      this.#nodesWithFullDisk.add(node);
       this.#fatalFaults.set(node, 'full disk');
     }
     await this.disks.of(node)('setFull', isFull);
-    if (!isFull) this.#full.delete(node);
+    if (!isFull) this.#nodesWithFullDisk.delete(node);
   }
 
   async exhaustMemory(node: NodeId): Promise<void> {

@@ -1,7 +1,8 @@
 /**
  * Reads ordinary entries of JSON or EDN straight from bytes. A program writes all its entries in a few layouts: the
- * same names in the same order, with the same blanks. The scanner learns the text between the values, its joints, from
- * the first entry of each layout. In later entries it only compares that text, four bytes at a time.
+ * same names in the same order, with the same whitespace. A *joint* is the text between two values, such as `,"time":`.
+ * The scanner learns the joints from the first entry of each layout, and keeps them in a tree. In later entries it only
+ * compares them, four bytes at a time.
  */
 import type { Json, JsonObject } from '../../../base/json.ts';
 import type { Operation } from '../../operation.ts';
@@ -50,7 +51,7 @@ export class EntryScanner {
   /** The place in the text. After an entry that the scanner could not read, it means nothing. */
   readonly cursor: ValueScanner;
   readonly #patterns: (typeof JOINTS)['json'];
-  readonly #root = jointOf(Buffer.alloc(0), 0, []);
+  readonly #root = createJoint(Buffer.alloc(0), 0, []);
   #joints = 0;
   #view: DataView = new DataView(new ArrayBuffer(0));
   /** Names and latest values of fields, by slot. */
@@ -72,10 +73,14 @@ export class EntryScanner {
   /** Reads the entry at the cursor. Undefined if it is incomplete, invalid or unusual. */
   scan(): JsonObject | undefined {
     const { cursor } = this;
-    for (let joint = this.#follow(this.#root); joint !== undefined; joint = this.#follow(joint)) {
+    for (
+      let joint = this.#matchNextJoint(this.#root);
+      joint !== undefined;
+      joint = this.#matchNextJoint(joint)
+    ) {
       cursor.position += joint.length;
       cursor.lines += joint.lines;
-      if (joint.slot === END) return this.#entry(joint);
+      if (joint.slot === END) return this.#createEntry(joint);
       const value = cursor.value(0, 0);
       if (value === undefined) return undefined;
       this.#values[joint.slot] = value;
@@ -100,10 +105,10 @@ export class EntryScanner {
     );
   }
 
-  #follow(before: Joint): Joint | undefined {
-    const { next } = before;
+  #matchNextJoint(previous: Joint): Joint | undefined {
+    const { next } = previous;
     for (let at = 0; at < next.length; at++) if (this.#isAt(next[at])) return next[at];
-    return this.#learn(before);
+    return this.#learn(previous);
   }
 
   #isAt({ parts, length }: Joint): boolean {
@@ -121,10 +126,10 @@ export class EntryScanner {
     return view.getInt32(end - 4, true) === parts[part];
   }
 
-  #learn(before: Joint): Joint | undefined {
-    if (this.#joints === JOINTS_MAX || before.next.length === BRANCHES_MAX) return undefined;
+  #learn(previous: Joint): Joint | undefined {
+    if (this.#joints === JOINTS_MAX || previous.next.length === BRANCHES_MAX) return undefined;
     const { bytes, position } = this.cursor;
-    const pattern = before === this.#root ? this.#patterns.first : this.#patterns.later;
+    const pattern = previous === this.#root ? this.#patterns.first : this.#patterns.later;
     const match = pattern.exec(bytes.toString('latin1', position, position + JOINT_BYTES_MAX));
     const name = match?.at(1);
     if (match === null || name === '__proto__') return undefined;
@@ -133,14 +138,18 @@ export class EntryScanner {
       this.#values.push(null);
     }
     const slot = name === undefined ? END : this.#names.indexOf(name);
-    const joint = jointOf(Buffer.from(match[0]), slot, slot === END ? before.slots : [...before.slots, slot]);
-    before.next.push(joint);
+    const joint = createJoint(
+      Buffer.from(match[0]),
+      slot,
+      slot === END ? previous.slots : [...previous.slots, slot],
+    );
+    previous.next.push(joint);
     this.#joints += 1;
     return joint;
   }
 
   /** Makes the entry. A literal is several times as fast as adding fields by names that vary. */
-  #entry({ fields, slots }: Joint): JsonObject {
+  #createEntry({ fields, slots }: Joint): JsonObject {
     this.#fields = fields;
     const values = this.#values;
     if ((fields & CORE) !== CORE) return this.#fill({}, slots, 0);
@@ -170,7 +179,7 @@ export class EntryScanner {
   }
 }
 
-function jointOf(text: Buffer, slot: number, slots: readonly number[]): Joint {
+function createJoint(text: Buffer, slot: number, slots: readonly number[]): Joint {
   const group = (_: unknown, at: number): number => text.readInt32LE(Math.min(4 * at, text.length - 4));
   return {
     parts:

@@ -49,7 +49,7 @@ export abstract class FormReader {
     return this.#malformed(1 + newlinesIn(this.text.slice(0, position)), message);
   }
 
-  /** An error that more text might mend. */
+  /** Makes an error for a text that ends too early, and sets `unfinished`. */
   ends(message: string, position = this.position): Error {
     this.unfinished = true;
     return this.fail(message, position);

@@ -12,10 +12,10 @@ const SHOWN_MAX = 60;
 /** JSON.parse for histories, with `exactNumber`. Throws a SyntaxError if the text is not JSON or nests too deep. */
 export function parseExact(text: string): Json {
   if (text.length > DEPTH_MAX && endOf(text, 0) === 'too deep') throw new SyntaxError(TOO_DEEP);
-  return (MAY_BE_INEXACT.test(text) ? JSON.parse(text, exact) : JSON.parse(text)) as Json;
+  return (MAY_BE_INEXACT.test(text) ? JSON.parse(text, reviveExactly) : JSON.parse(text)) as Json;
 }
 
-function exact(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
+function reviveExactly(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
   return typeof value === 'number' && context?.source !== undefined ? exactNumber(context.source) : value;
 }
 

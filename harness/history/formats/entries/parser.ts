@@ -32,7 +32,7 @@ export class EntriesParser implements HistoryParser {
   readonly #scanner: EntryScanner;
   readonly #held = new HeldBytes();
   /** The length that the held bytes must reach before the next attempt to read them. */
-  #wanted = HEAD_LENGTH;
+  #nextAttemptBytes = HEAD_LENGTH;
   /** The offset and the line up to which the held bytes are read. */
   #offset = 0;
   #line = 1;
@@ -40,7 +40,7 @@ export class EntriesParser implements HistoryParser {
   /** What comes next. `fields`: the wrapper's fields behind its list. */
   #next: 'beginning' | 'entries' | 'fields' | 'nothing' = 'beginning';
   /** The bracket that closes the open list or wrapper, and the line on which the outermost of them begins. */
-  #close: string | undefined;
+  #closingBracket: string | undefined;
   #openLine = 1;
   #wrapper: Wrapper | undefined;
 
@@ -55,9 +55,9 @@ export class EntriesParser implements HistoryParser {
     this.#torn = torn;
     held.add(bytes);
     if (!torn && !continues) held.add(LINE_END);
-    if (held.length < this.#wanted && !torn) return;
+    if (held.length < this.#nextAttemptBytes && !torn) return;
     // Behind a missing bracket, the rest of a file is one entry. Counting brackets is much cheaper than reading it.
-    const isHuge = this.#next === 'entries' && this.#wanted > HUGE_BYTES;
+    const isHuge = this.#next === 'entries' && this.#nextAttemptBytes > HUGE_BYTES;
     if (!isHuge || endOf(held.bytes.toString('latin1'), 0) !== 'open') this.#read();
     if (held.length > LENGTH_MAX.bytes) {
       const remedy =
@@ -68,21 +68,22 @@ export class EntriesParser implements HistoryParser {
       );
     }
     // Starting the entry again with every block would take quadratic time for an entry that spans many blocks.
-    this.#wanted = Math.min(4 * held.length, LENGTH_MAX.bytes + 1);
+    this.#nextAttemptBytes = Math.min(4 * held.length, LENGTH_MAX.bytes + 1);
   }
 
   end(): void {
     const unfinished = this.#read();
     if (unfinished !== undefined) {
-      const isLastLine = this.#torn && this.#close === undefined && !this.#held.bytes.includes(LINE_END);
+      const isLastLine =
+        this.#torn && this.#closingBracket === undefined && !this.#held.bytes.includes(LINE_END);
       if (!isLastLine) throw unfinished;
       this.#sink.noteTorn(this.#line);
     }
-    if (this.#close === undefined) return;
+    if (this.#closingBracket === undefined) return;
     if (this.#Reader.notation === 'edn' || this.#wrapper !== undefined) {
       throw this.#sink.source.malformed(
         this.#openLine,
-        `expected a closing ${this.#close}: it is never closed`,
+        `expected a closing ${this.#closingBracket}: it is never closed`,
       );
     }
     this.#sink.note('the list of operations is never closed: the file may be cut off');
@@ -114,7 +115,10 @@ export class EntriesParser implements HistoryParser {
     }
   }
 
-  /** Lets the reader and the scanner take turns. The reader counts characters, and the scanner counts bytes. */
+  /**
+   * Alternates between the reader and the scanner. Positions are converted, because the reader counts characters and
+   * the scanner counts bytes.
+   */
   #readText(bytes: Buffer): Error | undefined {
     const text = bytes.toString('utf8', this.#offset);
     const isAscii = text.length === bytes.length - this.#offset;
@@ -123,7 +127,8 @@ export class EntriesParser implements HistoryParser {
     const reader = new this.#Reader(text, (line, why) => source.malformed(linesBefore + line, why));
     try {
       for (let start = 0; reader.skip() < text.length; start = reader.position) {
-        if (reader.position === start) this.#step(reader);
+        // If the reader has skipped a comment, the scanner gets the first try at what follows.
+        if (reader.position === start) this.#readOneStep(reader);
         const passed = text.slice(start, reader.position);
         const offset = this.#offset + (isAscii ? passed.length : Buffer.byteLength(passed));
         this.#offset = offset;
@@ -141,13 +146,13 @@ export class EntriesParser implements HistoryParser {
   }
 
   /** Changes nothing if the text ends too early, so that the step can be repeated with more text. */
-  #step(reader: FormReader): void {
+  #readOneStep(reader: FormReader): void {
     if (this.#next === 'nothing') throw reader.fail('expected nothing after the collection of operations');
     if (this.#next === 'beginning') this.#begin(reader);
-    else if (this.#close !== undefined && reader.accept(this.#close)) {
+    else if (this.#closingBracket !== undefined && reader.accept(this.#closingBracket)) {
       const isInWrapper = this.#wrapper !== undefined && this.#next === 'entries';
       this.#next = isInWrapper ? 'fields' : 'nothing';
-      this.#close = isInWrapper ? '}' : undefined;
+      this.#closingBracket = isInWrapper ? '}' : undefined;
     } else if (this.#next === 'fields') this.#wrapper?.passField(reader);
     else this.#sink.add(reader.entry(), this.#line);
   }
@@ -160,8 +165,8 @@ export class EntriesParser implements HistoryParser {
     }
     this.#next = 'entries';
     this.#openLine = this.#line;
-    this.#close = close === '}' ? this.#wrapper?.close : close;
-    if (this.#close === undefined) reader.position = start;
+    this.#closingBracket = close === '}' ? this.#wrapper?.close : close;
+    if (this.#closingBracket === undefined) reader.position = start;
     if (this.#wrapper === undefined) return;
     this.#sink.note(`operations were read from the field "${this.#wrapper.name}"; no other field was used`);
   }

@@ -84,16 +84,16 @@ export class ValueScanner {
    *
    * @param held number of items that the lists around it have so far
    */
-  value(depth: number, held: number): Json | undefined {
+  value(depth: number, itemsInUse: number): Json | undefined {
     const code = this.bytes[this.position];
     if ((code >= ZERO && code <= NINE) || code === MINUS) return this.#number();
     if (code === QUOTE) return this.#string();
     if (code === COLON) return this.#isEdn ? this.#token(this.position + 1) : undefined;
     if (code === LETTER_N) return this.#null();
     if (depth === DEPTH_MAX) return undefined;
-    if (code === OPEN_LIST) return this.#list(CLOSE_LIST, depth + 1, held);
-    if (code === OPEN_MAP) return this.#map(depth + 1, held);
-    return code === HASH ? this.#set(depth + 1, held) : this.#boolean();
+    if (code === OPEN_LIST) return this.#list(CLOSE_LIST, depth + 1, itemsInUse);
+    if (code === OPEN_MAP) return this.#map(depth + 1, itemsInUse);
+    return code === HASH ? this.#set(depth + 1, itemsInUse) : this.#boolean();
   }
 
   /** Skips the blanks and commas between two entries. */
@@ -113,28 +113,29 @@ export class ValueScanner {
   }
 
   /** Passes a comma or colon, which only JSON needs. */
-  #passes(separator: number): boolean {
+  #skipSeparator(separator: number): boolean {
     if (this.#isEdn) return true;
     if (this.bytes[this.position++] !== separator) return false;
     this.#skip(JSON_BLANK);
     return true;
   }
 
-  #list(close: number, depth: number, held: number): Json[] | undefined {
+  #list(close: number, depth: number, itemsInUse: number): Json[] | undefined {
     const { bytes } = this;
     const items = this.#items;
     const separator = this.#isEdn ? SPACE : COMMA;
-    let end = held;
+    let end = itemsInUse;
     this.position += 1;
     for (let code = this.#skip(this.#blank); code !== close;) {
       // Calls of `value` cannot be inlined, and most items are numbers.
       const item = code >= ZERO && code <= NINE ? this.#number() : this.value(depth, end);
       if (item === undefined) return undefined;
       items[end++] = item;
-      const behind = bytes[this.position];
-      if (behind === close) break;
+      const byteAfterItem = bytes[this.position];
+      if (byteAfterItem === close) break;
       code = bytes[this.position + 1];
-      if (behind === separator && code > COMMA && code !== close) {
+      // The usual case is one separator, followed at once by the next item.
+      if (byteAfterItem === separator && code > COMMA && code !== close) {
         this.position += 1;
         continue;
       }
@@ -146,25 +147,25 @@ export class ValueScanner {
       if (code === close) return undefined;
     }
     this.position += 1;
-    return listOf(items, held, end);
+    return copyItems(items, itemsInUse, end);
   }
 
-  #set(depth: number, held: number): Json | undefined {
+  #set(depth: number, itemsInUse: number): Json | undefined {
     if (!this.#isEdn || this.bytes[++this.position] !== OPEN_MAP) return undefined;
-    const elements = this.#list(CLOSE_MAP, depth, held);
+    const elements = this.#list(CLOSE_MAP, depth, itemsInUse);
     return elements && { $set: elements };
   }
 
-  #map(depth: number, held: number): Json | undefined {
+  #map(depth: number, itemsInUse: number): Json | undefined {
     const map: Record<string, Json> = {};
     this.position += 1;
     for (let isFirst = true; this.#skip(this.#blank) !== CLOSE_MAP; isFirst = false) {
-      if (!isFirst && !this.#passes(COMMA)) return undefined;
+      if (!isFirst && !this.#skipSeparator(COMMA)) return undefined;
       if (!this.#isEdn && this.bytes[this.position] !== QUOTE) return undefined;
-      const name = this.value(depth, held);
+      const name = this.value(depth, itemsInUse);
       if ((typeof name !== 'string' && typeof name !== 'number') || name === '__proto__') return undefined;
       this.#skip(this.#blank);
-      const value = this.#passes(COLON) ? this.value(depth, held) : undefined;
+      const value = this.#skipSeparator(COLON) ? this.value(depth, itemsInUse) : undefined;
       if (value === undefined) return undefined;
       map[name] = value;
     }
@@ -219,7 +220,7 @@ export class ValueScanner {
   }
 
   #token(start: number): string | undefined {
-    const token = this.#short(start, IN_TOKEN);
+    const token = this.#readCached(start, IN_TOKEN);
     return this.position > start && (CLASSES[this.bytes[this.position]] & ENDS_TOKEN) !== 0
       ? token
       : undefined;
@@ -228,7 +229,7 @@ export class ValueScanner {
   #string(): string | undefined {
     const { bytes } = this;
     const start = this.position + 1;
-    const short = this.#short(start, IN_STRING);
+    const short = this.#readCached(start, IN_STRING);
     if (short !== undefined && bytes[this.position++] === QUOTE) return short;
     return this.#otherString(start);
   }
@@ -243,7 +244,7 @@ export class ValueScanner {
   }
 
   /** Reads the bytes of this class, unless they are too many for the cache. */
-  #short(start: number, inside: number): string | undefined {
+  #readCached(start: number, inside: number): string | undefined {
     const { bytes } = this;
     let end = start;
     let high = 0;
@@ -258,18 +259,18 @@ export class ValueScanner {
     if (end - start < 8 && ENDINGS[2 * slot] === high && ENDINGS[2 * slot + 1] === low) return CACHE[slot];
     ENDINGS[2 * slot] = high;
     ENDINGS[2 * slot + 1] = low;
-    return cached(slot, bytes, start, end);
+    return lookUpOrCache(slot, bytes, start, end);
   }
 }
 
 /** Tuples and transactions are short, and a literal is much faster than `slice`. */
-function listOf(items: readonly Json[], at: number, end: number): Json[] {
+function copyItems(items: readonly Json[], at: number, end: number): Json[] {
   if (end - at === 3) return [items[at], items[at + 1], items[at + 2]];
   if (end - at === 2) return [items[at], items[at + 1]];
   return end - at === 4 ? [items[at], items[at + 1], items[at + 2], items[at + 3]] : items.slice(at, end);
 }
 
-function cached(slot: number, bytes: Buffer, start: number, end: number): string {
+function lookUpOrCache(slot: number, bytes: Buffer, start: number, end: number): string {
   const known = CACHE[slot];
   if (known.length === end - start) {
     let at = start;

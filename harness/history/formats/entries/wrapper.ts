@@ -22,35 +22,35 @@ export class Wrapper {
 
   /** Reads the fields of a map that was entered, and stops before the first operation. Undefined if there is none. */
   static enter(reader: FormReader): Wrapper | undefined {
-    const before: [Json, Json][] = [];
+    const earlierFields: [Json, Json][] = [];
     while (reader.text[reader.skip()] !== '}') {
       const name = reader.name();
       const start = reader.position;
       const wrapper =
-        typeof name === 'string' && LIST_NAME.test(name) ? Wrapper.#at(reader, name) : undefined;
+        typeof name === 'string' && LIST_NAME.test(name) ? Wrapper.#tryEnterList(reader, name) : undefined;
       if (wrapper !== undefined) {
-        for (const field of before) wrapper.#refuseRival(reader, ...field);
+        for (const field of earlierFields) wrapper.#rejectSecondList(reader, ...field);
         return wrapper;
       }
       reader.position = start;
       const value = reader.form();
       if (isType(name, value)) return undefined;
-      before.push([name, value]);
+      earlierFields.push([name, value]);
     }
-    const unknown = before.find(([, value]) => Array.isArray(value) && value.some(hasType));
-    if (unknown === undefined) {
-      const isEmpty = before.some(
+    const unnamedList = earlierFields.find(([, value]) => Array.isArray(value) && value.some(hasType));
+    if (unnamedList === undefined) {
+      const isEmpty = earlierFields.some(
         ([name, value]) => name === 'history' && Array.isArray(value) && value.length === 0,
       );
       if (isEmpty) throw reader.fail('the field "history" contains no operations; expected at least one');
       return undefined;
     }
     throw reader.fail(
-      `if the field ${JSON.stringify(unknown[0])} holds the operations, rename it to "history"`,
+      `if the field ${JSON.stringify(unnamedList[0])} holds the operations, rename it to "history"`,
     );
   }
 
-  static #at(reader: FormReader, name: string): Wrapper | undefined {
+  static #tryEnterList(reader: FormReader, name: string): Wrapper | undefined {
     const close = reader.enter();
     const start = reader.skip();
     if (close === undefined || close === '}' || reader.accept(close)) return undefined;
@@ -61,10 +61,10 @@ export class Wrapper {
 
   /** Reads a field behind the list. */
   passField(reader: FormReader): void {
-    this.#refuseRival(reader, reader.name(), reader.form());
+    this.#rejectSecondList(reader, reader.name(), reader.form());
   }
 
-  #refuseRival(reader: FormReader, name: Json, value: Json): void {
+  #rejectSecondList(reader: FormReader, name: Json, value: Json): void {
     const maps = Array.isArray(value) ? (value as readonly Json[]).filter(isJsonObject) : [];
     const isNamed = typeof name === 'string' && LIST_NAME.test(name);
     if (!maps.some((map) => isNamed || hasType(map) || fieldNames(map) === this.#fieldNames)) return;

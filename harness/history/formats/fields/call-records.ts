@@ -73,14 +73,14 @@ export class CallRecords {
   readonly #key = new Column<Json | undefined>();
   readonly #argument = new Column<Json>();
   /** The result of a call that succeeded, and the error of any other. */
-  readonly #answer = new Column<Json | undefined>();
+  readonly #resultOrError = new Column<Json | undefined>();
   readonly #node: (string | undefined)[] = [];
   /** The process of each open call; NONE for all other calls. */
   #open = new Int32Array(0);
   /** Whether each client makes one call at a time. Porcupine ignores clients, so its users may give all the same id. */
   #areSerial = true;
   #batch: Draft[] = [];
-  #unknown = 0;
+  #unknownCount = 0;
   #index = 0;
   #now = 0;
 
@@ -97,15 +97,15 @@ export class CallRecords {
     const start = this.#times.read(call.start ?? null);
     if (start === undefined)
       throw this.#malformed(line, 'start', this.#times.describeExpected(call.start), call.start);
-    const end = isNever(call) ? Infinity : this.#times.read(call.end ?? null);
+    const end = neverReturned(call) ? Infinity : this.#times.read(call.end ?? null);
     if (end === undefined)
       throw this.#malformed(line, 'end', this.#times.describeExpected(call.end), call.end);
     if (end < start) throw this.#malformed(line, 'end', 'a time that is not before the start', call.end);
     const type = end === Infinity && call.type === 'ok' ? 'info' : call.type;
     const { node } = call;
     if (typeof node === 'string' || typeof node === 'number') this.#node[this.length] = String(node);
-    if (type === 'info') this.#unknown += 1;
-    this.#client.push(this.#clientOf(call.process, line));
+    if (type === 'info') this.#unknownCount += 1;
+    this.#client.push(this.#getOrAddClient(call.process, line));
     this.#line.push(line);
     this.#start.push(start);
     this.#end.push(end);
@@ -113,7 +113,7 @@ export class CallRecords {
     this.#f.push(call.f);
     this.#key.push(call.key);
     this.#argument.push(call.argument);
-    this.#answer.push(type === 'ok' ? call.result : call.error);
+    this.#resultOrError.push(type === 'ok' ? call.result : call.error);
   }
 
   get isUnitKnown(): boolean {
@@ -126,12 +126,14 @@ export class CallRecords {
 
   /** The entries in order of time, after the last `add`. Throws a UsageError if the calls cannot be ordered. */
   *batches(): Generator<Draft[], undefined> {
-    const [start, end, count] = [this.#start, this.#end, this.length];
+    const start = this.#start;
+    const end = this.#end;
+    const count = this.length;
     const byEnd = sortedPlaces(end);
     const byStart = sortedPlaces(start, byEnd);
     this.#settleTimes(start[byStart[0]], start[byStart[count - 1]]);
     this.#findOverlap(byStart);
-    const unknown = this.#unknown;
+    const unknown = this.#unknownCount;
     if (unknown > 0) {
       this.#context.note(
         `${plural(unknown, 'call')} without a known outcome may or may not have taken effect`,
@@ -141,7 +143,8 @@ export class CallRecords {
     for (let started = 0, ended = 0; ended < count;) {
       const time = Math.min(started < count ? start[byStart[started]] : Infinity, end[byEnd[ended]]);
       if (time !== Infinity) this.#now = this.#times.convert(time) ?? this.#now;
-      for (; started < count && start[byStart[started]] === time; started++) this.#follow(byStart[started]);
+      for (; started < count && start[byStart[started]] === time; started++)
+        this.#invokeAfterPrevious(byStart[started]);
       for (; ended < count && end[byEnd[ended]] === time; ended++) this.#complete(byEnd[ended]);
       if (this.#batch.length < BATCH_LENGTH && ended < count) continue;
       yield this.#batch;
@@ -149,7 +152,7 @@ export class CallRecords {
     }
   }
 
-  #clientOf(name: Json | undefined, line: number): Client {
+  #getOrAddClient(name: Json | undefined, line: number): Client {
     const { layout, needsClients } = this.#context;
     const isNamed = typeof name === 'string' ? name !== '' : Number.isInteger(name);
     if (!isNamed && (name !== undefined || (needsClients && layout.paths.process !== undefined))) {
@@ -168,7 +171,8 @@ export class CallRecords {
         'no call has an end time; use --field end=<name> to select the field that contains it',
       );
     }
-    const [start, end] = [layout.nameOf('start'), layout.nameOf('end')];
+    const start = layout.nameOf('start');
+    const end = layout.nameOf('end');
     const unit = unitNamed(start) ?? unitNamed(end);
     if (unit !== (unitNamed(end) ?? unit)) {
       throw source.malformed(this.#line.at(0), `expected "${start}" and "${end}" in the same unit`);
@@ -177,7 +181,7 @@ export class CallRecords {
     if (sentence !== undefined) note(sentence);
   }
 
-  /** Looks for a client that starts a call while another one of its calls is on its way to succeed. */
+  /** Looks for a client that starts a call before its previous, successful call has returned. */
   #findOverlap(byStart: readonly number[]): void {
     const { source, needsClients, note } = this.#context;
     for (let place = 0; place < byStart.length && this.#areSerial; place++) {
@@ -198,8 +202,8 @@ export class CallRecords {
     for (const client of this.#clients.values()) client.latest = NONE;
   }
 
-  /** Starts a call after the latest one of its client. */
-  #follow(call: number): void {
+  /** Invokes a call. A serial client's previous call is completed first, even if it has no end time. */
+  #invokeAfterPrevious(call: number): void {
     const { latest } = this.#client.at(call);
     if (this.#areSerial && latest !== NONE) this.#complete(latest);
     this.#invoke(call);
@@ -215,9 +219,9 @@ export class CallRecords {
   #complete(call: number): void {
     if (this.#open[call] === NONE) return;
     const type = this.#type.at(call);
-    const answer = this.#answer.at(call);
-    const entry = this.#emit(call, type, type === 'ok' ? (answer ?? null) : this.#argument.at(call));
-    if (type !== 'ok' && answer !== undefined) entry.error = answer;
+    const resultOrError = this.#resultOrError.at(call);
+    const entry = this.#emit(call, type, type === 'ok' ? (resultOrError ?? null) : this.#argument.at(call));
+    if (type !== 'ok' && resultOrError !== undefined) entry.error = resultOrError;
     this.#client.at(call).idle.push(this.#open[call]);
     this.#open[call] = NONE;
   }
@@ -240,8 +244,9 @@ export class CallRecords {
 }
 
 /** Whether the end says that the call never returned. */
-function isNever({ start, end = null }: CallRecord): boolean {
+function neverReturned({ start, end = null }: CallRecord): boolean {
   if (typeof end !== 'number') return end === null || (typeof end === 'string' && NEVER.test(end));
+  // 0 and -1 mean "unset" only if they lie before the start.
   if (end === 0 || end === -1) return typeof start !== 'number' || start > end;
   return end === Number.MAX_SAFE_INTEGER || end >= 2 ** 63;
 }

@@ -12,7 +12,7 @@ const DATE = new RegExp(
     String.raw`(?:([+-]\d\d)(?::?(\d\d))?(?: (?:[A-Z]+|[+-]\d+))?|(Z|[A-Z]{3,5}))?(?:\[[\w/+:-]+\]| m=[+-][\d.]+)?$`,
   'i',
 );
-const WORDY = /^[A-Z][a-z]{2} ([A-Z][a-z]{2}) ([ \d]\d) ([\d:.]+) (?:GMT(?=[+-]))?(\S+) (\d{4})$/;
+const WITH_MONTH_NAME = /^[A-Z][a-z]{2} ([A-Z][a-z]{2}) ([ \d]\d) ([\d:.]+) (?:GMT(?=[+-]))?(\S+) (\d{4})$/;
 const MONTHS = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ');
 
 export interface Moment {
@@ -23,26 +23,26 @@ export interface Moment {
 }
 
 /** The minute of the latest date, which most dates share with the one before. */
-let latest = { minute: '', offset: '', nanos: 0n };
+let cachedMinute = { minute: '', offset: '', nanos: 0n };
 
 export function parseDate(text: string): Moment | undefined {
-  const parts: readonly (string | undefined)[] | null = DATE.exec(text) ?? DATE.exec(inDigits(text));
+  const parts: readonly (string | undefined)[] | null = DATE.exec(text) ?? DATE.exec(rewriteMonthName(text));
   if (parts === null) return undefined;
   const [, minute = '', seconds = '0', fraction = '', hours = '+00', minutes = '00', zone = 'Z'] = parts;
   const offset = `${hours}:${minutes}`;
-  if (minute !== latest.minute || offset !== latest.offset) {
+  if (minute !== cachedMinute.minute || offset !== cachedMinute.offset) {
     const ms = Date.parse(minute.replaceAll('/', '-').replace(' ', 'T') + offset);
     if (Number.isNaN(ms)) return undefined;
-    latest = { minute, offset, nanos: BigInt(ms) * 1_000_000n };
+    cachedMinute = { minute, offset, nanos: BigInt(ms) * 1_000_000n };
   }
   return {
-    nanos: latest.nanos + BigInt(Number(seconds) * 1e9 + Number(fraction.padEnd(9, '0'))),
+    nanos: cachedMinute.nanos + BigInt(Number(seconds) * 1e9 + Number(fraction.padEnd(9, '0'))),
     zone: /^(?:Z|UTC|GMT)$/i.test(zone) ? 'UTC' : zone,
   };
 }
 
-function inDigits(text: string): string {
-  const parts = WORDY.exec(text);
+function rewriteMonthName(text: string): string {
+  const parts = WITH_MONTH_NAME.exec(text);
   if (parts === null) return '';
   const [, month, day, clock, zone, year] = parts;
   return `${year}-${String(MONTHS.indexOf(month) + 1).padStart(2, '0')}-${day.replace(' ', '0')} ${clock} ${zone}`;

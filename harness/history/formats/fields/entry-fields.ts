@@ -33,21 +33,21 @@ interface HistoryContext {
 }
 
 export class EntryFields {
-  readonly #own: boolean;
+  readonly #isOwnFormat: boolean;
   readonly #context: HistoryContext;
   readonly #times: Times;
   #processless = false;
   /** Whether the first entry has no time, so that positions serve as times. */
   #timeless = false;
   /** Whether any read succeeded with a value, and whether any succeeded without one. */
-  #hasAnswers = false;
-  #hasBlanks = false;
+  #hasReadWithValue = false;
+  #hasReadWithoutValue = false;
   /** The first process that is neither a client nor named nemesis. */
-  #stranger: string | undefined;
+  #firstNonClient: string | undefined;
 
   constructor(context: HistoryContext) {
     this.#context = context;
-    this.#own = context.own;
+    this.#isOwnFormat = context.own;
     this.#times = context.times;
   }
 
@@ -65,17 +65,17 @@ export class EntryFields {
     if (!isType(type)) throw this.#malformed(line, 'type', 'one of invoke, ok, fail, info', type);
     const operation: Draft = {
       index: latest === undefined ? 0 : latest.index + 1,
-      time: this.#time(entry, line, latest),
-      process: this.#process(entry, type, line, latest === undefined),
+      time: this.#readTime(entry, line, latest),
+      process: this.#readProcess(entry, type, line, latest === undefined),
       type,
       f: '',
       value: null,
     };
-    operation.f = this.#function(entry, operation, line);
-    this.#object(operation, entry, line, independent);
+    operation.f = this.#readFunction(entry, operation, line);
+    this.#readKeyAndValue(operation, entry, line, independent);
     const { error, node } = entry;
     if (error !== undefined && error !== null) operation.error = error;
-    if (node !== undefined && node !== null) operation.node = this.#node(node, line);
+    if (node !== undefined && node !== null) operation.node = this.#readNode(node, line);
     return operation;
   }
 
@@ -84,18 +84,19 @@ export class EntryFields {
    * `name` is the name of their field in the file. Returns whether this call converted them.
    */
   settleTimes(operations: readonly Draft[], name: string): boolean {
-    if (this.#own || this.#timeless || this.#times.isSettled) return false;
+    if (this.#isOwnFormat || this.#timeless || this.#times.isSettled) return false;
     const count = operations.length;
-    const [first, last] = [operations[0].time, operations[count - 1].time];
+    const first = operations[0].time;
+    const last = operations[count - 1].time;
     const note = this.#times.settle({ first, last, count, unit: unitNamed(name) });
     for (const operation of operations) operation.time = this.#times.convert(operation.time) ?? 0;
     if (note !== undefined) this.#context.note(note);
     return true;
   }
 
-  #time({ time }: Entry, line: number, latest: Operation | undefined): number {
+  #readTime({ time }: Entry, line: number, latest: Operation | undefined): number {
     if (this.#timeless) return latest === undefined ? 0 : latest.index + 1;
-    if (this.#own) {
+    if (this.#isOwnFormat) {
       if (Number.isSafeInteger(time)) return time as number;
       throw this.#malformed(
         line,
@@ -121,9 +122,9 @@ export class EntryFields {
     return 0;
   }
 
-  #process({ process }: Entry, type: OperationType, line: number, isFirst: boolean): ProcessId {
+  #readProcess({ process }: Entry, type: OperationType, line: number, isFirst: boolean): ProcessId {
     if (process === 'nemesis') return process;
-    if (this.#own) {
+    if (this.#isOwnFormat) {
       if (Number.isSafeInteger(process) && (process as number) >= 0) return process as number;
       throw this.#malformed(line, 'process', 'a non-negative integer, or nemesis', process);
     }
@@ -138,9 +139,9 @@ export class EntryFields {
       const { numbers, note } = this.#context;
       const isClient = type !== 'info' || typeof process === 'number' || numbers.has(process as string);
       if (isClient) return numbers.of(process as number | string);
-      this.#stranger ??= JSON.stringify(process);
+      this.#firstNonClient ??= JSON.stringify(process);
       note(
-        `${this.#stranger} has an info entry without an invocation: such entries were treated as faults ` +
+        `${this.#firstNonClient} has an info entry without an invocation: such entries were treated as faults ` +
           '(nemesis entries), and not checked',
       );
       return 'nemesis';
@@ -151,11 +152,11 @@ export class EntryFields {
     throw this.#malformed(line, 'process', expected, process);
   }
 
-  #function({ f, value }: Entry, operation: Draft, line: number): string {
-    if (typeof f === 'string' && f !== '') return this.#own || !f.startsWith(':') ? f : f.slice(1);
-    const invocation = f === undefined && !this.#own ? this.#invocationOf(operation) : undefined;
+  #readFunction({ f, value }: Entry, operation: Draft, line: number): string {
+    if (typeof f === 'string' && f !== '') return this.#isOwnFormat || !f.startsWith(':') ? f : f.slice(1);
+    const invocation = f === undefined && !this.#isOwnFormat ? this.#invocationOf(operation) : undefined;
     if (invocation !== undefined) return invocation.f;
-    if (f === undefined && !this.#own && isTransaction(value)) {
+    if (f === undefined && !this.#isOwnFormat && isTransaction(value)) {
       this.#context.note(
         'entries without a function were read as txn, because their values are lists of micro-operations',
       );
@@ -164,16 +165,16 @@ export class EntryFields {
     throw this.#malformed(
       line,
       'f',
-      f === undefined && !this.#own ? EXPECTED_FUNCTION : "the function's name",
+      f === undefined && !this.#isOwnFormat ? EXPECTED_FUNCTION : "the function's name",
       f,
     );
   }
 
   /** Sets value and key: as given, split from a tuple, or copied from the invocation. */
-  #object(operation: Draft, { key, value }: Entry, line: number, independent: boolean): void {
+  #readKeyAndValue(operation: Draft, { key, value }: Entry, line: number, independent: boolean): void {
     if (key !== undefined) operation.key = key;
     if (value === undefined) {
-      if (this.#own) throw this.#malformed(line, 'value', 'a value (null for none)', value);
+      if (this.#isOwnFormat) throw this.#malformed(line, 'value', 'a value (null for none)', value);
       this.#inherit(operation);
     } else if (independent && operation.process !== 'nemesis' && key === undefined) {
       operation.value = value;
@@ -186,18 +187,19 @@ export class EntryFields {
     } else {
       operation.value = value;
     }
-    const isNew = value === undefined ? !this.#hasBlanks : !this.#hasAnswers;
-    if (isNew && operation.type === 'ok' && ASKING.has(operation.f)) this.#noteAnswer(value !== undefined);
+    const isFirstOfItsKind = value === undefined ? !this.#hasReadWithoutValue : !this.#hasReadWithValue;
+    if (isFirstOfItsKind && operation.type === 'ok' && ASKING.has(operation.f))
+      this.#noteRead(value !== undefined);
   }
 
   /**
    * Warns if some reads succeeded with a value and others without. Some writers leave out fields that are zero or
    * empty, and such a value looks like nil.
    */
-  #noteAnswer(hasValue: boolean): void {
-    if (hasValue) this.#hasAnswers = true;
-    else this.#hasBlanks = true;
-    if (!this.#hasAnswers || !this.#hasBlanks) return;
+  #noteRead(hasValue: boolean): void {
+    if (hasValue) this.#hasReadWithValue = true;
+    else this.#hasReadWithoutValue = true;
+    if (!this.#hasReadWithValue || !this.#hasReadWithoutValue) return;
     this.#context.note('some reads succeeded without a value: they were treated as returning nil');
   }
 
@@ -213,9 +215,9 @@ export class EntryFields {
     return process === 'nemesis' || type === 'invoke' ? undefined : this.#context.processes.open(process);
   }
 
-  #node(node: Json, line: number): string {
+  #readNode(node: Json, line: number): string {
     if (typeof node === 'string') return node;
-    if (typeof node === 'number' && !this.#own) return String(node);
+    if (typeof node === 'number' && !this.#isOwnFormat) return String(node);
     throw this.#malformed(line, 'node', "a node's name", node);
   }
 

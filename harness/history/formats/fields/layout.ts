@@ -27,7 +27,17 @@ interface Level {
 
 const IN_INPUT: readonly Place[] = ['f', 'key', 'argument', 'expected', 'next'];
 const IN_OUTPUT: readonly Place[] = ['result', 'outcome', 'unknown', 'found', 'matched', 'error'];
-const OWN: readonly Field[] = ['index', 'time', 'process', 'type', 'f', 'key', 'value', 'error', 'node'];
+const JEPSEN_FIELDS: readonly Field[] = [
+  'index',
+  'time',
+  'process',
+  'type',
+  'f',
+  'key',
+  'value',
+  'error',
+  'node',
+];
 const LAST_RANK = 9;
 /** The most names that a message lists. */
 const NAMED_MAX = 8;
@@ -49,10 +59,10 @@ export class Layout {
   readonly #input: Level = { places: IN_INPUT, seen: new Map() };
   readonly #output: Level = { places: IN_OUTPUT, seen: new Map() };
   /** Where the usual names put input and output, even if the user takes these fields from elsewhere. */
-  readonly #nests: Partial<Record<Place, Path>> = {};
+  readonly #containers: Partial<Record<Place, Path>> = {};
   /** The map in which the user found the function. It may have the key too, as the value of Porcupine's events has. */
-  #aroundFunction: Path | undefined;
-  #doubt: string | undefined;
+  #functionContainer: Path | undefined;
+  #ambiguity: string | undefined;
 
   constructor(source: SourceName, given: FieldNames) {
     this.#source = source;
@@ -69,7 +79,7 @@ export class Layout {
 
   /** Takes the fields of an operation from their own names only. Jepsen's tests add fields with any other name. */
   keepOwnNames(): void {
-    for (const field of OWN) {
+    for (const field of JEPSEN_FIELDS) {
       this.paths[field] = [field];
       this.#ranks.set(field, -1);
       this.#entry.seen.set(field, true);
@@ -89,17 +99,18 @@ export class Layout {
   /** Settles the new names of this entry. Throws a UsageError if two names may stand for one field. */
   see(entry: JsonObject, line: number): void {
     if (this.#missing.length > 0) this.#findGiven(entry);
-    if (hasNews(entry, this.#entry)) this.#settle(entry, this.#entry, []);
-    this.#seeInside(entry, this.#nests.input ?? this.#aroundFunction, this.#input);
-    this.#seeInside(entry, this.#nests.output, this.#output);
-    if (this.#doubt !== undefined) throw this.#source.malformed(line, this.#doubt);
+    if (hasNewNames(entry, this.#entry)) this.#settle(entry, this.#entry, []);
+    this.#seeInside(entry, this.#containers.input ?? this.#functionContainer, this.#input);
+    this.#seeInside(entry, this.#containers.output, this.#output);
+    if (this.#ambiguity !== undefined) throw this.#source.malformed(line, this.#ambiguity);
   }
 
   /** Throws a UsageError if no entry had a field that the user named. */
   requireGiven(fields: readonly Field[] = FIELDS): void {
     const field = this.#missing.find((missing) => fields.includes(missing));
     if (field === undefined) return;
-    const [name = '', names] = [this.#given[field], [...this.#entry.seen.keys()].slice(0, 2 * NAMED_MAX)];
+    const name = this.#given[field] ?? '';
+    const names = [...this.#entry.seen.keys()].slice(0, 2 * NAMED_MAX);
     throw new UsageError(
       `${this.#source.name}: --field ${field}=${name}: found no "${name}"${didYouMean(name, names)}; ` +
         `the entries have ${names.join(', ')}`,
@@ -112,7 +123,7 @@ export class Layout {
       const path = Object.hasOwn(entry, name) ? [name] : name.split('.');
       if (!Object.hasOwn(entry, name) && at(entry, path) === undefined) continue;
       this.paths[field] = path;
-      if (field === 'f' && path.length > 1) this.#aroundFunction = path.slice(0, -1);
+      if (field === 'f' && path.length > 1) this.#functionContainer = path.slice(0, -1);
       this.#missing = this.#missing.filter((other) => other !== field);
     }
   }
@@ -120,55 +131,66 @@ export class Layout {
   #seeInside(entry: JsonObject, path: Path | undefined, level: Level): void {
     if (path === undefined) return;
     const inner = at(entry, path);
-    if (isJsonObject(inner) && hasNews(inner, level)) this.#settle(inner, level, path);
+    if (isJsonObject(inner) && hasNewNames(inner, level)) this.#settle(inner, level, path);
   }
 
+  /** Assigns the new names of a map to places, the best rank first. Names that no place takes become `unusedPaths`. */
   #settle(map: JsonObject, { places, seen }: Level, above: Path): void {
     const given = Object.values(this.#given);
     const names = Object.keys(map).filter((name) => !seen.has(name));
-    const free = new Map(names.map((name) => [name, plainName(name)]));
-    const whole = (name: string): string => [...above, name].join('.');
+    const unassigned = new Map(names.map((name) => [name, plainName(name)]));
+    const dottedPath = (name: string): string => [...above, name].join('.');
     for (const name of names) {
       seen.set(name, true);
-      if (given.includes(whole(name)) && !isJsonObject(map[name])) free.delete(name);
+      if (given.includes(dottedPath(name)) && !isJsonObject(map[name])) unassigned.delete(name);
     }
     for (const place of places) {
-      const candidates = [...free]
+      const candidates = [...unassigned]
         .map(([name, plain]) => ({ name, rank: rankAt(place, plain) }))
         .filter(({ name, rank }) => rank >= 0 && fits(place, plainName(name), map[name]))
         .sort((a, b) => a.rank - b.rank);
       for (const { name, rank } of candidates)
-        if (this.#offer(place, [...above, name], rank)) free.delete(name);
+        if (this.#tryAssign(place, [...above, name], rank)) unassigned.delete(name);
     }
-    for (const name of free.keys()) {
-      const isGiven = given.some((path) => `${path}.`.startsWith(`${whole(name)}.`) || path === above[0]);
+    for (const name of unassigned.keys()) {
+      const isGiven = given.some(
+        (path) => `${path}.`.startsWith(`${dottedPath(name)}.`) || path === above[0],
+      );
       seen.set(name, isGiven);
       if (!isGiven && this.unusedPaths.length < UNUSED_MAX) this.unusedPaths.push([...above, name]);
     }
   }
 
   /** Returns whether the place takes this path. */
-  #offer(place: Place, path: Path, rank: number): boolean {
-    const field = place === 'argument' ? 'input' : place === 'result' ? 'output' : place;
-    if (place === 'input' || place === 'output') this.#nests[place] ??= path;
+  #tryAssign(place: Place, path: Path, rank: number): boolean {
+    const field = toField(place);
+    if (place === 'input' || place === 'output') this.#containers[place] ??= path;
     if (this.#given[field] !== undefined) return false;
-    const held = this.paths[place];
-    if (held === undefined) {
+    const current = this.paths[place];
+    if (current === undefined) {
       this.paths[place] = path;
       this.#ranks.set(place, rank);
       return true;
     }
     // An input often repeats the function or key of its entry. Times of entries do not decide their order.
-    const isHarmless = held.length < path.length || place === 'time';
+    const isHarmless = current.length < path.length || place === 'time';
     if (isHarmless || rank > (this.#ranks.get(place) ?? rank)) return false;
-    const [one, other] = [held.join('.'), path.join('.')];
-    this.#doubt ??=
-      `both "${one}" and "${other}" may be the field "${field}"; ` +
-      `choose with --field ${field}=${one} or --field ${field}=${other}`;
+    const currentName = current.join('.');
+    const newName = path.join('.');
+    this.#ambiguity ??=
+      `both "${currentName}" and "${newName}" may be the field "${field}"; ` +
+      `choose with --field ${field}=${currentName} or --field ${field}=${newName}`;
     return false;
   }
 }
 
+/** The field whose `--field` option governs this place. */
+function toField(place: Place): Field {
+  if (place === 'argument') return 'input';
+  return place === 'result' ? 'output' : place;
+}
+
+/** Like `rankOf`. Inside an input or output, the value may also repeat the name of its container. */
 function rankAt(place: Place, name: string): number {
   if (place !== 'argument' && place !== 'result') return rankOf(place, name);
   const asValue = rankOf('value', name);
@@ -176,7 +198,7 @@ function rankAt(place: Place, name: string): number {
   return asValue === -1 && isLikeOuter ? LAST_RANK : asValue;
 }
 
-function hasNews(map: JsonObject, { seen }: Level): boolean {
+function hasNewNames(map: JsonObject, { seen }: Level): boolean {
   for (const name in map) if (!seen.has(name)) return true;
   return false;
 }
@@ -186,7 +208,7 @@ function fits(place: Place, name: string, value: Json = null): boolean {
   if (place === 'type') return meaningOf(value) !== undefined;
   if (name === place) return true;
   if (place === 'f' || place === 'process') return value === null || typeof value !== 'object';
-  // A word that is no flag fits too, so that it is refused and not ignored.
+  // Any word fits too, so that an invalid flag is refused and not ignored.
   if (place === 'unknown')
     return readFlag(value) !== undefined || (typeof value === 'string' && !/^\d/.test(value));
   if (place === 'input') return rankOf('f', name) === -1 || isJsonObject(value);

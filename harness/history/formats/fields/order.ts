@@ -53,38 +53,40 @@ export function sortByTime(entries: readonly PlacedEntry[]): readonly PlacedEntr
 
 /** Finds the first lines on which the times of clients' entries do not confirm their order in the file. */
 export class Disorder {
-  /** An operation began before one above it ended. The file orders more than the times do. */
+  /** By its time, an operation began before one above it ended, so the file's order is stricter than the times. */
   overlapLine: number | undefined;
   /** An operation began at the very time at which one of another process above it ended. */
   tiedLine: number | undefined;
-  /** An operation succeeded before one above it began. The times order what the file does not. */
+  /** By its time, an operation succeeded before one above it began, so the times contradict the file's order. */
   reversedLine: number | undefined;
   /** Whether some time is later than an earlier one. Handwritten histories often have the time 0 throughout. */
   doesTimePass = false;
-  #invoked = -Infinity;
-  #completed = -Infinity;
+  #latestInvokeTime = -Infinity;
+  #latestCompletionTime = -Infinity;
   /** The process that completed last. Undefined if several did so at that time. */
-  #completer: number | undefined;
+  #latestCompleter: number | undefined;
 
   see({ type, time, process }: Operation, line: number): void {
     if (typeof process !== 'number') return;
     if (type === 'invoke') {
-      if (time < this.#completed) this.overlapLine ??= line;
-      else if (time === this.#completed && process !== this.#completer) this.tiedLine ??= line;
-      if (time > this.#invoked) this.#invoked = time;
+      if (time < this.#latestCompletionTime) this.overlapLine ??= line;
+      else if (time === this.#latestCompletionTime && process !== this.#latestCompleter)
+        this.tiedLine ??= line;
+      if (time > this.#latestInvokeTime) this.#latestInvokeTime = time;
       return;
     }
-    if (type === 'ok' && time < this.#invoked) this.reversedLine ??= line;
-    if (time > this.#completed) {
-      this.doesTimePass ||= time > this.#invoked || this.#completed > -Infinity;
-      this.#completed = time;
-      this.#completer = process;
-    } else if (time === this.#completed && process !== this.#completer) this.#completer = undefined;
+    if (type === 'ok' && time < this.#latestInvokeTime) this.reversedLine ??= line;
+    if (time > this.#latestCompletionTime) {
+      this.doesTimePass ||= time > this.#latestInvokeTime || this.#latestCompletionTime > -Infinity;
+      this.#latestCompletionTime = time;
+      this.#latestCompleter = process;
+    } else if (time === this.#latestCompletionTime && process !== this.#latestCompleter)
+      this.#latestCompleter = undefined;
   }
 
   /** Converts the times so far to the unit of those that follow. */
   convert(convert: (time: number) => number | undefined): void {
-    this.#invoked = convert(this.#invoked) ?? -Infinity;
-    this.#completed = convert(this.#completed) ?? -Infinity;
+    this.#latestInvokeTime = convert(this.#latestInvokeTime) ?? -Infinity;
+    this.#latestCompletionTime = convert(this.#latestCompletionTime) ?? -Infinity;
   }
 }

@@ -1,14 +1,14 @@
 /**
- * Orders entries that have the same time. Equal times order nothing, but each process keeps its own order. So
- * invocations come as early, and completions as late, as their processes allow.
+ * Orders a *tie*, a group of entries with the same time. Equal times imply no order between processes, but each process
+ * keeps its own order. So invocations are placed as early, and completions as late, as their processes allow.
  *
- * No list of entries can say both if several processes end an operation and begin the next at one time. Then:
+ * If several processes each end an operation and begin the next in one tie, no list of entries satisfies both rules. A
+ * check that follows each client's order then gets that order, and `tiedFrom` marks the completions that precede an
+ * invocation only in the list.
  *
- * - A check that follows each client's order gets that order, and `tiedFrom` tells it which completions come before an
- *   invocation only in the list.
- * - Any other check knows only the list. One process keeps its order, and the others continue as further processes.
- *   That causes no false alarm, but can hide a violation, which a reading with another `keptProcess` may show. With
- *   `all`, the list orders calls that the times do not, so only a pass is certain.
+ * For any other check, one process keeps its order, and the others continue under new process numbers. That causes no
+ * false alarm, but can hide a violation, which a second reading with another `keptProcess` may find. With `all`, the
+ * list orders calls that the times do not, so only a pass is reliable.
  */
 import type { Draft } from '../../operation.ts';
 import type { ProcessNumbers } from '../process-numbers.ts';
@@ -24,18 +24,25 @@ interface Context {
 interface Client {
   readonly process: number;
   /** The process under which its operations are listed at present. */
-  listed: number;
+  listedAs: number;
   /** Its other processes that have no open operation. */
   readonly idle: number[];
-  /** The first index of the tie in which its entries must wait for one of its successes. */
-  waitsAt: number;
-  /** The indices of its latest invocation and success, and of the last success before that invocation. */
-  invoked: number;
-  succeeded: number;
-  followed: number;
+  /**
+   * The first index of the latest tie in which it had a success. Its later entries in that tie must follow that
+   * success.
+   */
+  blockedTieStart: number;
+  lastInvokeIndex: number;
+  lastOkIndex: number;
+  /** The index of the last success before its latest invocation. */
+  okBeforeInvokeIndex: number;
 }
 
 const NONE = -1;
+/**
+ * The sections of an ordered tie. EARLY has the entries that follow no success of their own client. MIDDLE has each
+ * success that its client follows with an invocation, and the entries after it. LATE has all other completions.
+ */
 const EARLY = 0;
 const MIDDLE = 1;
 const LATE = 2;
@@ -65,73 +72,79 @@ export class Ties {
 
   #order(entries: Draft[], from: number, to: number): void {
     const { needsClients, keptProcess = NONE } = this.#context;
-    const start = entries[from].index;
+    const tieStart = entries[from].index;
     const count = to - from;
     const tied = this.#tied;
     const owners = this.#owners;
     const ranks = this.#ranks;
     /** The client that keeps its order, of those that go on after a success. */
-    let kept: Client | undefined;
-    let areSeveral = false;
+    let keptClient: Client | undefined;
+    let hasSeveralContinuing = false;
     for (let at = 0; at < count; at++) {
       tied[at] = entries[from + at];
-      const client = (owners[at] = this.#see(tied[at]));
-      if (client === undefined || client === kept || client.followed < start) continue;
-      areSeveral = kept !== undefined;
-      if (kept === undefined || client.process === keptProcess) kept = client;
+      const client = (owners[at] = this.#trackClient(tied[at]));
+      if (client === undefined || client === keptClient || client.okBeforeInvokeIndex < tieStart) continue;
+      hasSeveralContinuing = keptClient !== undefined;
+      if (keptClient === undefined || client.process === keptProcess) keptClient = client;
     }
     for (let at = 0; at < count; at++) {
       const client = owners[at];
       ranks[at] =
         client === undefined
           ? EARLY
-          : this.#rank(tied[at], client, start, needsClients || keptProcess === 'all' || client === kept);
+          : this.#rank(
+              tied[at],
+              client,
+              tieStart,
+              needsClients || keptProcess === 'all' || client === keptClient,
+            );
     }
     for (let rank = EARLY, next = 0; rank <= LATE; rank++) {
-      const first = start + next;
+      const first = tieStart + next;
       for (let at = 0; at < count; at++) {
         if (ranks[at] !== rank) continue;
         const entry = tied[at];
         const client = owners[at];
-        entry.index = start + next;
+        entry.index = tieStart + next;
         entries[from + next++] = entry;
-        if (rank === MIDDLE && needsClients && areSeveral && entry.type === 'invoke') entry.tiedFrom = first;
-        if (rank === LATE && entry.process !== client?.listed) client?.idle.push(entry.process as number);
+        if (rank === MIDDLE && needsClients && hasSeveralContinuing && entry.type === 'invoke')
+          entry.tiedFrom = first;
+        if (rank === LATE && entry.process !== client?.listedAs) client?.idle.push(entry.process as number);
       }
     }
   }
 
-  /** Says where the entry belongs in the tie that begins at index `start`, and gives it its process. */
-  #rank(entry: Draft, client: Client, start: number, keepsOrder: boolean): number {
-    entry.process = client.listed;
-    if (entry.index > client.invoked) return LATE;
+  /** Says where the entry belongs in the tie that begins at index `tieStart`, and gives it its process. */
+  #rank(entry: Draft, client: Client, tieStart: number, keepsOrder: boolean): number {
+    entry.process = client.listedAs;
+    if (entry.index > client.lastInvokeIndex) return LATE;
     if (entry.type === 'invoke') {
-      if (client.listed !== client.process) entry.ownProcess = client.process;
-    } else if (!keepsOrder && client.followed >= start) {
+      if (client.listedAs !== client.process) entry.ownProcess = client.process;
+    } else if (!keepsOrder && client.okBeforeInvokeIndex >= tieStart) {
       this.unordered.add(client.process);
-      client.listed = client.idle.pop() ?? this.#context.numbers.another(client.process);
+      client.listedAs = client.idle.pop() ?? this.#context.numbers.another(client.process);
       return LATE;
     }
     // An operation that did not succeed precedes nothing, wherever its completion stands.
-    if (entry.type === 'ok') client.waitsAt = start;
-    return client.waitsAt === start ? MIDDLE : EARLY;
+    if (entry.type === 'ok') client.blockedTieStart = tieStart;
+    return client.blockedTieStart === tieStart ? MIDDLE : EARLY;
   }
 
-  #see({ process, type, index }: Draft): Client | undefined {
+  #trackClient({ process, type, index }: Draft): Client | undefined {
     if (process === 'nemesis') return undefined;
     const client = getOrInsert(this.#clients, process, () => ({
       process,
-      listed: process,
+      listedAs: process,
       idle: [],
-      invoked: NONE,
-      succeeded: NONE,
-      followed: NONE,
-      waitsAt: NONE,
+      lastInvokeIndex: NONE,
+      lastOkIndex: NONE,
+      okBeforeInvokeIndex: NONE,
+      blockedTieStart: NONE,
     }));
-    if (type === 'ok') client.succeeded = index;
+    if (type === 'ok') client.lastOkIndex = index;
     if (type === 'invoke') {
-      client.invoked = index;
-      client.followed = client.succeeded;
+      client.lastInvokeIndex = index;
+      client.okBeforeInvokeIndex = client.lastOkIndex;
     }
     return client;
   }

@@ -39,7 +39,7 @@ const UNITS: readonly Unit[] = [
   { name: 'microseconds', nanos: 1e3 },
 ];
 /** The years 2001 and 2096 in nanoseconds since 1970. A time between them is taken to be a wall-clock time. */
-const [EPOCH_FROM, EPOCH_TO] = [1e18, 4e18];
+const EPOCH = { from: 1e18, to: 4e18 };
 /**
  * Whole numbers are taken as nanoseconds since the start of the test if they are on average at least GAP_MIN apart, and
  * the first is below START_MAX.
@@ -51,7 +51,7 @@ const EXACT_MAX = 2 ** 22;
 
 export class Times {
   /** The first of the times that are too large for an exact number. */
-  #first: bigint | undefined;
+  #firstBigTime: bigint | undefined;
   /** Whether times are plain numbers; undefined before the first one. One history cannot mix both kinds. */
   #arePlain: boolean | undefined;
   /** The whole number from which plain numbers are counted until they are converted. */
@@ -63,7 +63,7 @@ export class Times {
   #isUnitNamed = false;
   /** The plain number at which time begins, and the nanoseconds in one unit. */
   #origin = 0;
-  #nanos = 1;
+  #nanosPerUnit = 1;
 
   constructor(base?: number) {
     this.#base = base;
@@ -71,7 +71,7 @@ export class Times {
 
   /** Whether plain numbers mean something other than nanoseconds since the start of the test. */
   get areConverted(): boolean {
-    return this.#nanos !== 1;
+    return this.#nanosPerUnit !== 1;
   }
 
   /**
@@ -82,7 +82,7 @@ export class Times {
     const read =
       typeof time === 'string' && LONG.test(time)
         ? BigInt(time)
-        : (this.#plain(time) ?? this.#exactNanos(time));
+        : (this.#readPlainNumber(time) ?? this.#exactNanos(time));
     if (read === undefined) return undefined;
     const isPlain = typeof read === 'number';
     this.#arePlain ??= isPlain;
@@ -92,26 +92,30 @@ export class Times {
       this.#hasFractions ||= !Number.isInteger(read);
       return read;
     }
-    this.#first ??= read;
-    const since = Number(read - this.#first) - this.#origin;
+    this.#firstBigTime ??= read;
+    const since = Number(read - this.#firstBigTime) - this.#origin;
     return Number.isSafeInteger(since) ? since : undefined;
   }
 
   /** What an error says was expected in place of a time that `read` refused. */
   describeExpected(time: Json = null): string {
     const nanos =
-      this.#first === undefined || this.#plain(time) !== undefined ? undefined : this.#exactNanos(time);
+      this.#firstBigTime === undefined || this.#readPlainNumber(time) !== undefined
+        ? undefined
+        : this.#exactNanos(time);
     const isFar =
-      nanos !== undefined || (this.#first !== undefined && typeof time === 'string' && LONG.test(time));
+      nanos !== undefined ||
+      (this.#firstBigTime !== undefined && typeof time === 'string' && LONG.test(time));
     return isFar ? 'a time that is not more than 104 days after or before the first' : EXPECTED_TIME;
   }
 
   /** The distance of a plain number from the base. Undefined if that would lose a digit. */
-  #plain(time: Json): number | undefined {
+  #readPlainNumber(time: Json): number | undefined {
     const number = typeof time === 'string' && NUMBER.test(time) ? Number(time) : time;
     if (typeof number !== 'number' || !(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) return undefined;
     const base = (this.#base ??= Math.abs(number) < EXACT_MAX / 4 ? 0 : Math.trunc(number));
     if (Number.isInteger(time) || (base === 0 && Math.abs(number) < EXACT_MAX)) return number - base;
+    // A double is too coarse for a large time with a fraction, so the base is subtracted before the fraction is added.
     if (typeof time !== 'string') return Math.trunc(number) - base + printedFraction(number);
     const point = time.indexOf('.');
     if (point === -1 || time.includes('e')) return number - base;
@@ -133,7 +137,7 @@ export class Times {
 
   /** False if plain numbers were taken for nanoseconds because nothing said otherwise. */
   get isUnitKnown(): boolean {
-    return this.#isUnitNamed || this.#first !== undefined || this.areConverted;
+    return this.#isUnitNamed || this.#firstBigTime !== undefined || this.areConverted;
   }
 
   get isSettled(): boolean {
@@ -147,26 +151,28 @@ export class Times {
     const base = this.#base ?? 0;
     const first = base + sample.first;
     // `-base` could be -0, after which V8 would box the time of every entry.
-    this.#origin = this.#first === undefined ? 0 - base : sample.first;
-    if (this.#first !== undefined || (sample.unit === NANOSECONDS && !this.#hasFractions)) return undefined;
+    this.#origin = this.#firstBigTime === undefined ? 0 - base : sample.first;
+    if (this.#firstBigTime !== undefined || (sample.unit === NANOSECONDS && !this.#hasFractions))
+      return undefined;
     const epoch = UNITS.find((unit) => isEpoch(first, unit));
     const isNanos = first < START_MAX && Math.abs(sample.last - sample.first) >= GAP_MIN * sample.count;
-    const unit = sample.unit ?? (this.#hasFractions ? (epoch ?? SECONDS) : isNanos ? undefined : epoch);
+    const unitOfIntegers = isNanos ? undefined : epoch;
+    const unit = sample.unit ?? (this.#hasFractions ? (epoch ?? SECONDS) : unitOfIntegers);
     if (unit === undefined) {
       return (
         epoch && `times were read as nanoseconds since the start of the test, not as ${epoch.name} since 1970`
       );
     }
-    this.#nanos = unit.nanos;
+    this.#nanosPerUnit = unit.nanos;
     if (Math.abs(first) * unit.nanos >= START_MAX) this.#origin = sample.first;
     return `times were read as ${unit.name}${unit === epoch ? ' since 1970, and counted from the first entry' : ''}`;
   }
 
   /** Converts a time that was read before `settle`. Undefined if it does not fit the unit. */
   convert(time: number): number | undefined {
-    if (this.#nanos === 1 && !this.#hasFractions)
+    if (this.#nanosPerUnit === 1 && !this.#hasFractions)
       return Number.isInteger(time) ? time - this.#origin : undefined;
-    return Math.round((time - this.#origin) * this.#nanos);
+    return Math.round((time - this.#origin) * this.#nanosPerUnit);
   }
 }
 
@@ -195,9 +201,12 @@ export function sortedPlaces(
   places = numbers.map((_, place) => place),
 ): number[] {
   // Histories are nearly in order, and the sort of arrays takes nearly linear time for those.
-  return places.toSorted((a, b) => (numbers[a] < numbers[b] ? -1 : numbers[a] > numbers[b] ? 1 : 0));
+  return places.toSorted((a, b) => {
+    if (numbers[a] < numbers[b]) return -1;
+    return numbers[a] > numbers[b] ? 1 : 0;
+  });
 }
 
 function isEpoch(time: number, { nanos }: Unit): boolean {
-  return time * nanos >= EPOCH_FROM && time * nanos <= EPOCH_TO;
+  return time * nanos >= EPOCH.from && time * nanos <= EPOCH.to;
 }

@@ -25,6 +25,7 @@ import {
   WRITING,
   type Field,
   type FieldNames,
+  type Meaning,
 } from './vocabulary.ts';
 
 export interface TranslationOptions {
@@ -33,11 +34,12 @@ export interface TranslationOptions {
   readonly rename?: ReadonlyMap<string, string> | undefined;
 }
 
-/** A function of the file: its name in the history, and the name that tells what it does. */
-interface Named {
+interface FunctionInfo {
+  /** The function's name in the history. */
   readonly f: string;
-  readonly does: string;
-  readonly asks: boolean;
+  /** The name after `rename`, which tells what the function does. */
+  readonly checkedAs: string;
+  readonly isRead: boolean;
   readonly updates: boolean;
   /** Whether the flag `matched` says if it took effect. */
   readonly isConditional: boolean;
@@ -45,7 +47,7 @@ interface Named {
 
 type Outcome = Exclude<OperationType, 'invoke'> | 'absent';
 
-const GAVE_UP = /timed?[ _-]?out|deadline/i;
+const TIMEOUT_ERROR = /timed?[ _-]?out|deadline/i;
 /** Updates that may return the value which they replaced. */
 const REPLACING = ['write', 'put', 'set', 'append', 'delete'];
 const PORCUPINE_FIELDS = '--field type=Kind,process=Id,f=Value.<name>,value=Value.<name>';
@@ -54,29 +56,29 @@ export class Translation {
   readonly layout: Layout;
   /** Whether each entry is a whole call. */
   areCalls = false;
-  /** Whether the first entry has Jepsen's own fields, so that most entries need no translation. */
-  #isPlain = false;
+  /** If the first entry has Jepsen's own fields, most entries need no translation. */
+  #hasJepsenFields = false;
   #isBegun = false;
   readonly #source: SourceName;
   readonly #unusedFields: UnusedFields;
-  readonly #given: FieldNames;
+  readonly #userFields: FieldNames;
   readonly #rename: ReadonlyMap<string, string> | undefined;
-  readonly #functions = new Map<Json | undefined, Named>();
+  readonly #functions = new Map<Json | undefined, FunctionInfo>();
   /** The latest function of each client, for completions that do not repeat it. */
-  readonly #invoked = new Map<Json | undefined, Named | undefined>();
+  readonly #invoked = new Map<Json | undefined, FunctionInfo | undefined>();
   /** Whether any successful read had a result, and the line of the first one that had none. */
   #hasResults = false;
-  #blankLine: number | undefined;
+  #firstLineWithoutResult: number | undefined;
   /** The line of the first call that counted as a success because no field said otherwise. */
-  #assumedLine: number | undefined;
-  /** The same for a cas that counted as a match. */
-  #flaglessLine: number | undefined;
+  #firstAssumedOkLine: number | undefined;
+  /** The line of the first cas that counted as a match because no flag said otherwise. */
+  #firstAssumedMatchLine: number | undefined;
 
   constructor(source: SourceName, { fields = {}, rename }: TranslationOptions) {
     this.layout = new Layout(source, fields);
     this.#unusedFields = new UnusedFields(this.layout);
     this.#source = source;
-    this.#given = fields;
+    this.#userFields = fields;
     this.#rename = rename;
   }
 
@@ -88,7 +90,7 @@ export class Translation {
 
   /** The names that stand for no field, if they may matter. */
   get unused(): readonly string[] {
-    return this.#isPlain ? [] : this.layout.unused;
+    return this.#hasJepsenFields ? [] : this.layout.unused;
   }
 
   /**
@@ -103,7 +105,9 @@ export class Translation {
     }
     const names = Object.keys(entry).filter((name) => (entry as Entry)[name] !== undefined);
     const find = (field: Field): string | undefined =>
-      names.find((name) => rankOf(field, plainName(name)) >= 0 || name === this.#given[field]?.split('.')[0]);
+      names.find(
+        (name) => rankOf(field, plainName(name)) >= 0 || name === this.#userFields[field]?.split('.')[0],
+      );
     const isOperation = (['process', 'start', 'value', 'input'] as const).some(
       (field) => find(field) !== undefined,
     );
@@ -115,7 +119,7 @@ export class Translation {
     if (!this.#isBegun) this.#begin(entry, line);
     const { type, value, process } = entry as Entry;
     const lacksNothing = value !== undefined || process === 'nemesis' || type === 'fail' || type === 'info';
-    if (this.#isPlain && isType(type) && lacksNothing) return false;
+    if (this.#hasJepsenFields && isType(type) && lacksNothing) return false;
     this.layout.see(entry, line);
     return true;
   }
@@ -127,9 +131,11 @@ export class Translation {
     const isOwn = isType(type) && process !== undefined && 'f' in entry && 'value' in entry;
     const has = (field: Field): boolean =>
       Object.keys(entry).some((name) => rankOf(field, plainName(name)) >= 0);
-    this.#isPlain =
-      Object.keys(this.#given).length === 0 && isOwn && (type === 'invoke' || !has('start') || !has('end'));
-    if (this.#isPlain) {
+    this.#hasJepsenFields =
+      Object.keys(this.#userFields).length === 0 &&
+      isOwn &&
+      (type === 'invoke' || !has('start') || !has('end'));
+    if (this.#hasJepsenFields) {
       layout.keepOwnNames();
       return;
     }
@@ -141,55 +147,54 @@ export class Translation {
   event(entry: JsonObject, line: number): Entry {
     const { paths } = this.layout;
     const word = at(entry, paths.type) ?? (entry as Entry).type;
-    // Porcupine's events say whether they are a return.
-    const meaning = typeof word === 'boolean' ? (word ? 'return' : 'invoke') : meaningOf(word);
+    const meaning = meaningOfEventType(word);
     const isGuess = typeof word === 'boolean' && paths.type === undefined;
-    if (meaning === undefined || isGuess) throw this.#typeless(entry, word, line);
+    if (meaning === undefined || isGuess) throw this.#explainMissingType(entry, word, line);
     const process = at(entry, paths.process);
-    const named =
-      this.#function(entry, line) ?? (meaning === 'invoke' ? undefined : this.#invoked.get(process));
-    if (meaning === 'invoke') this.#invoked.set(process, named);
-    const outcome = meaning === 'return' ? this.#outcome(entry, named, line) : meaning;
-    const type = typeOf(outcome, named);
+    const info =
+      this.#readFunction(entry, line) ?? (meaning === 'invoke' ? undefined : this.#invoked.get(process));
+    if (meaning === 'invoke') this.#invoked.set(process, info);
+    const outcome = meaning === 'return' ? this.#readOutcome(entry, info, line) : meaning;
+    const type = typeOf(outcome, info);
     let value = at(entry, paths.value);
-    if (type === 'invoke') value = this.#argument(entry, named, value);
-    else if (type === 'ok') value = outcome === 'absent' ? null : this.#result(entry, named, value, line);
+    if (type === 'invoke') value = this.#readArgument(entry, info, value);
+    else if (type === 'ok') value = outcome === 'absent' ? null : this.#readResult(entry, info, value, line);
     if (type === 'invoke') this.#seeKey(entry, value, line);
     return {
       index: at(entry, paths.index),
       time: at(entry, paths.time),
       process,
       type,
-      f: named?.f,
+      f: info?.f,
       key: at(entry, paths.key),
       value,
-      error: this.#error(entry),
+      error: this.#readError(entry),
       node: at(entry, paths.node),
     };
   }
 
   call(entry: JsonObject, line: number): CallRecord {
     const { paths } = this.layout;
-    const named = this.#function(entry, line);
+    const info = this.#readFunction(entry, line);
     const value = at(entry, paths.value);
-    const argument = this.#argument(entry, named, named?.asks === true ? null : value) ?? null;
-    const hasSteps = (named === undefined || named.does === 'txn') && isTransaction(argument);
-    if (named === undefined && !hasSteps) {
+    const argument = this.#readArgument(entry, info, info?.isRead === true ? null : value) ?? null;
+    const hasSteps = (info === undefined || info.checkedAs === 'txn') && isTransaction(argument);
+    if (info === undefined && !hasSteps) {
       throw this.#malformed(line, 'f', EXPECTED_FUNCTION, undefined);
     }
     this.#seeKey(entry, argument, line);
-    const outcome = this.#outcome(entry, named, line);
-    const result = outcome === 'ok' ? this.#result(entry, named, value, line) : undefined;
+    const outcome = this.#readOutcome(entry, info, line);
+    const result = outcome === 'ok' ? this.#readResult(entry, info, value, line) : undefined;
     return {
       process: at(entry, paths.process),
       start: at(entry, paths.start),
       end: at(entry, paths.end),
-      type: typeOf(outcome, named),
-      f: named?.f ?? 'txn',
+      type: typeOf(outcome, info),
+      f: info?.f ?? 'txn',
       key: at(entry, paths.key),
       argument: hasSteps ? withoutAnswers(argument) : argument,
-      result: result === undefined && named?.asks !== true ? argument : (result ?? null),
-      error: this.#error(entry),
+      result: result === undefined && info?.isRead !== true ? argument : (result ?? null),
+      error: this.#readError(entry),
       node: at(entry, paths.node),
     };
   }
@@ -197,10 +202,16 @@ export class Translation {
   /** Throws a UsageError if a field is missing from all entries. */
   end(): void {
     this.layout.requireGiven();
-    const isChosen = (this.#given.output ?? this.#given.value) !== undefined;
-    if (this.#blankLine === undefined || this.#hasResults || this.unused.length === 0 || isChosen) return;
+    const isNamedByUser = (this.#userFields.output ?? this.#userFields.value) !== undefined;
+    if (
+      this.#firstLineWithoutResult === undefined ||
+      this.#hasResults ||
+      this.unused.length === 0 ||
+      isNamedByUser
+    )
+      return;
     throw this.#source.malformed(
-      this.#blankLine,
+      this.#firstLineWithoutResult,
       `no read has a result, and these fields were not used: ${this.unused.join(', ')}; name the right one with ` +
         '--field value=<name> or --field output=<name>, or add --field output= if every read found nil',
     );
@@ -209,9 +220,9 @@ export class Translation {
   /** Throws a UsageError if an unused field may be the outcome or the key. Jepsen's tests add fields of any kind. */
   requireNoDoubt(hasTuples: boolean): void {
     const lacksKey =
-      (this.#given.key ?? this.layout.paths.key) === undefined && !hasTuples && !this.areJepsens;
+      (this.#userFields.key ?? this.layout.paths.key) === undefined && !hasTuples && !this.areJepsens;
     const doubt =
-      (this.#given.outcome === undefined ? this.#unusedFields.doubtOnOutcome : undefined) ??
+      (this.#userFields.outcome === undefined ? this.#unusedFields.doubtOnOutcome : undefined) ??
       (lacksKey ? this.#unusedFields.doubtOnKey : undefined);
     if (doubt !== undefined) throw this.#source.malformed(doubt.line, doubt.message);
   }
@@ -219,7 +230,7 @@ export class Translation {
   /** Throws a UsageError if the entries name no client, and one of their other fields may do so. */
   requireClients(line: number): void {
     const { paths, unused } = this.layout;
-    if (paths.process !== undefined || this.#given.process !== undefined) return;
+    if (paths.process !== undefined || this.#userFields.process !== undefined) return;
     const others = [...unused, ...(paths.node ?? [])];
     if (others.length === 0 && !this.areCalls) return;
     const listed = others.length === 0 ? '' : ` (perhaps ${others.join(', ')})`;
@@ -235,7 +246,7 @@ export class Translation {
       this.#unusedFields.seeKeyless(entry, line);
   }
 
-  #function(entry: JsonObject, line: number): Named | undefined {
+  #readFunction(entry: JsonObject, line: number): FunctionInfo | undefined {
     const given = at(entry, this.layout.paths.f);
     const known = this.#functions.get(given);
     if (known !== undefined || given === undefined) return known;
@@ -246,79 +257,91 @@ export class Translation {
     const lower = name.toLowerCase();
     const isUsual = (ASKING.has(lower) || WRITING.has(lower)) && !this.areJepsens;
     const f = isUsual && this.#rename?.has(name) !== true ? lower : name;
-    const does = this.#rename?.get(f) ?? f;
-    const updates = isUpdate(does);
+    const checkedAs = this.#rename?.get(f) ?? f;
+    const updates = isUpdate(checkedAs);
     // Go writes a false flag for the plain writes beside a cas too.
     const isConditional =
-      does === 'cas' || (updates && Boolean(this.#given.matched) && !REPLACING.includes(does));
-    const named = { f, does, asks: ASKING.has(does), updates, isConditional };
-    this.#functions.set(given, named);
-    return named;
+      checkedAs === 'cas' || (updates && Boolean(this.#userFields.matched) && !REPLACING.includes(checkedAs));
+    const info = { f, checkedAs, isRead: ASKING.has(checkedAs), updates, isConditional };
+    this.#functions.set(given, info);
+    return info;
   }
 
-  #argument(entry: JsonObject, named: Named | undefined, value: Json | undefined): Json | undefined {
-    const { paths } = this.layout;
-    const input = this.#unwrapped(entry, 'input', paths.argument) ?? value;
-    if (named?.asks === true) return isEmpty(input) ? null : input;
-    if (named?.does !== 'cas' || (paths.expected ?? paths.next) === undefined) return input;
-    const [expected, next] = [at(entry, paths.expected), at(entry, paths.next)];
-    return [(paths.expected === undefined ? input : expected) ?? null, next ?? input ?? null];
-  }
-
-  #result(
+  #readArgument(
     entry: JsonObject,
-    named: Named | undefined,
+    info: FunctionInfo | undefined,
+    value: Json | undefined,
+  ): Json | undefined {
+    const { paths } = this.layout;
+    const input = this.#unwrap(entry, 'input', paths.argument) ?? value;
+    if (info?.isRead === true) return isEmpty(input) ? null : input;
+    if (info?.checkedAs !== 'cas' || (paths.expected ?? paths.next) === undefined) return input;
+    // If only one half of a cas has a field of its own, the input is the other half.
+    const expected = paths.expected === undefined ? input : at(entry, paths.expected);
+    return [expected ?? null, at(entry, paths.next) ?? input ?? null];
+  }
+
+  #readResult(
+    entry: JsonObject,
+    info: FunctionInfo | undefined,
     value: Json | undefined,
     line: number,
   ): Json | undefined {
     const { paths } = this.layout;
-    const output = this.#unwrapped(entry, 'output', paths.result);
-    const isGuessed = output !== undefined && this.#given.output === undefined;
-    if (named?.asks !== true) {
-      if (named?.isConditional === true) {
-        if (this.#denies(entry, 'matched', line)) return false;
-        this.#noteMatch(named, line);
+    const output = this.#unwrap(entry, 'output', paths.result);
+    const isGuessed = output !== undefined && this.#userFields.output === undefined;
+    if (info?.isRead !== true) {
+      if (info?.isConditional === true) {
+        if (this.#isFlagFalse(entry, 'matched', line)) return false;
+        this.#noteMatch(info, line);
       }
-      if (output === undefined || named === undefined) return output === undefined ? value : output;
-      const result = this.#readOutputFlag(entry, named, output, line) ?? output;
-      if (isGuessed) this.#requirePlainOutput(named, result, line);
+      if (output === undefined) return value;
+      if (info === undefined) return output;
+      const result = this.#readOutputFlag(entry, info, output, line) ?? output;
+      if (isGuessed) this.#requirePlainOutput(info, result, line);
       return result;
     }
+    // A missing flag `found` means "not found" only if the read has no value either.
     const isAbsent = isEmpty(output ?? value)
-      ? this.#denies(entry, 'found', line)
-      : this.#flag(entry, 'found', line) === false;
+      ? this.#isFlagFalse(entry, 'found', line)
+      : this.#readFlag(entry, 'found', line) === false;
     if (isAbsent) return null;
-    if (isGuessed && !isEmpty(value) && !equal(output, value ?? null)) throw this.#outputOrOutcome(line);
+    if (isGuessed && !isEmpty(value) && !equal(output, value ?? null))
+      throw this.#explainAmbiguousOutput(line);
     const result = output === undefined ? value : output;
-    if (result === undefined) this.#blankLine ??= line;
+    if (result === undefined) this.#firstLineWithoutResult ??= line;
     else this.#hasResults = true;
     return result;
   }
 
   /** The output of an update or a `contains`, if it spells a flag. Throws a UsageError if it may also be a value. */
-  #readOutputFlag(entry: JsonObject, named: Named, output: Json, line: number): boolean | undefined {
-    const { does } = named;
-    if (does === 'contains') return readFlag(output) ?? undefined;
-    const flag = typeof output === 'string' && named.updates ? readFlag(output) : undefined;
+  #readOutputFlag(entry: JsonObject, info: FunctionInfo, output: Json, line: number): boolean | undefined {
+    const { checkedAs } = info;
+    if (checkedAs === 'contains') return readFlag(output) ?? undefined;
+    const flag = typeof output === 'string' && info.updates ? readFlag(output) : undefined;
     if (typeof flag !== 'boolean') return undefined;
-    if (output === this.#argument(entry, named, at(entry, this.layout.paths.value))) return undefined;
-    if (!REPLACING.includes(does) || /^false$/i.test(output as string)) return flag;
-    if (!flag && this.#given.output === undefined) throw this.#outputOrOutcome(line);
+    if (output === this.#readArgument(entry, info, at(entry, this.layout.paths.value))) return undefined;
+    if (!REPLACING.includes(checkedAs) || /^false$/i.test(output as string)) return flag;
+    if (!flag && this.#userFields.output === undefined) throw this.#explainAmbiguousOutput(line);
     return undefined;
   }
 
   /** Throws a UsageError if the output of a write may say that the write did not happen. */
-  #requirePlainOutput({ f, does, updates }: Named, output: Json, line: number): void {
-    if (LOCKING.has(does) && output === 0) {
+  #requirePlainOutput({ f, checkedAs, updates }: FunctionInfo, output: Json, line: number): void {
+    if (LOCKING.has(checkedAs) && output === 0) {
       const name = this.#outputName;
       const remedy = `add --field matched=${name} if it was refused, or --field output=${name} if that is a token`;
       throw this.#source.malformed(line, `this ${f} returned 0; ${remedy}`);
     }
     if (!updates || output === '') return;
     const meaning = meaningOf(output);
-    if (meaning === 'fail' || meaning === 'info') throw this.#outputOrOutcome(line);
+    if (meaning === 'fail' || meaning === 'info') throw this.#explainAmbiguousOutput(line);
     const isClear = meaning === 'ok' || typeof output === 'boolean' || typeof output === 'object';
-    if (does !== 'cas' || isClear || (this.layout.paths.matched ?? this.layout.paths.outcome) !== undefined)
+    if (
+      checkedAs !== 'cas' ||
+      isClear ||
+      (this.layout.paths.matched ?? this.layout.paths.outcome) !== undefined
+    )
       return;
     const name = this.#outputName;
     throw this.#source.malformed(
@@ -329,12 +352,12 @@ export class Translation {
   }
 
   /** Throws a UsageError if the flag `matched` appears only after a cas was taken to match without it. */
-  #noteMatch({ f }: Named, line: number): void {
-    if (this.layout.paths.matched === undefined) this.#flaglessLine ??= line;
-    else if (this.#flaglessLine !== undefined) {
+  #noteMatch({ f }: FunctionInfo, line: number): void {
+    if (this.layout.paths.matched === undefined) this.#firstAssumedMatchLine ??= line;
+    else if (this.#firstAssumedMatchLine !== undefined) {
       const name = this.layout.nameOf('matched');
       const message = `this ${f} has no "${name}"; add --field matched=${name} if that means that it did not match`;
-      throw this.#source.malformed(this.#flaglessLine, message);
+      throw this.#source.malformed(this.#firstAssumedMatchLine, message);
     }
   }
 
@@ -343,10 +366,10 @@ export class Translation {
   }
 
   /** The value in an input or output. A map without one is the value itself, unless it only holds other fields. */
-  #unwrapped(entry: JsonObject, field: 'input' | 'output', inner: Path | undefined): Json | undefined {
+  #unwrap(entry: JsonObject, field: 'input' | 'output', inner: Path | undefined): Json | undefined {
     const { paths } = this.layout;
     const outer = at(entry, paths[field]);
-    if (!isJsonObject(outer) || this.#given[field] !== undefined) return outer;
+    if (!isJsonObject(outer) || this.#userFields[field] !== undefined) return outer;
     const value = at(entry, inner);
     if (value !== undefined) return value;
     if (field === 'output' && (inner ?? paths.argument) !== undefined) return undefined;
@@ -355,53 +378,56 @@ export class Translation {
   }
 
   /** Whether a flag is false. Writers may leave out a false flag, so one that is known and missing counts as false. */
-  #denies(entry: JsonObject, flag: 'found' | 'matched', line: number): boolean {
-    const isKnown = this.layout.paths[flag] !== undefined || Boolean(this.#given[flag]);
-    return isKnown && this.#flag(entry, flag, line) !== true;
+  #isFlagFalse(entry: JsonObject, flag: 'found' | 'matched', line: number): boolean {
+    const isKnown = this.layout.paths[flag] !== undefined || Boolean(this.#userFields[flag]);
+    return isKnown && this.#readFlag(entry, flag, line) !== true;
   }
 
   /** Null if the entry lacks the flag. Throws a UsageError if it has anything else in its place. */
-  #flag(entry: JsonObject, field: 'found' | 'matched' | 'unknown', line: number): boolean | null {
+  #readFlag(entry: JsonObject, field: 'found' | 'matched' | 'unknown', line: number): boolean | null {
     const value = at(entry, this.layout.paths[field]);
     const flag = readFlag(value);
     if (flag !== undefined) return flag;
     throw this.#malformed(line, field, `${EXPECTED_FLAG} (--field ${field}= ignores the field)`, value);
   }
 
-  /** How a call ended. */
-  #outcome(entry: JsonObject, named: Named | undefined, line: number): Outcome {
+  /**
+   * Decides how a call ended. The flag `unknown` wins, then a word in the field `outcome` or `type`, then the error. A
+   * call with none of these has succeeded.
+   */
+  #readOutcome(entry: JsonObject, info: FunctionInfo | undefined, line: number): Outcome {
     const { paths } = this.layout;
-    if (this.#flag(entry, 'unknown', line) === true) return 'info';
-    const error = this.#error(entry);
-    const byError = error === undefined ? 'ok' : meaningOf(error) === 'absent' ? 'absent' : 'info';
-    const isChosen = Boolean(this.#given.outcome);
-    const field = isChosen || paths.outcome !== undefined ? 'outcome' : 'type';
+    if (this.#readFlag(entry, 'unknown', line) === true) return 'info';
+    const error = this.#readError(entry);
+    const outcomeOfError = classifyError(error);
+    const isNamedByUser = Boolean(this.#userFields.outcome);
+    const field = isNamedByUser || paths.outcome !== undefined ? 'outcome' : 'type';
     const word = at(entry, paths[field]) ?? '';
     const meaning = meaningOf(word) ?? (word !== '' && readFlag(word) === true ? 'ok' : undefined);
     const isPlainReturn = error === undefined && !(this.areCalls && isEmpty(at(entry, paths.end)));
-    if (meaning === 'return' || (paths[field] === undefined && !isChosen)) {
-      if (!isPlainReturn) return byError;
-      this.#assumedLine ??= line;
-      this.#unusedFields.seeAssumed(entry, line, named?.updates === true);
+    if (meaning === 'return' || (paths[field] === undefined && !isNamedByUser)) {
+      if (!isPlainReturn) return outcomeOfError;
+      this.#firstAssumedOkLine ??= line;
+      this.#unusedFields.seeAssumed(entry, line, info?.updates === true);
       return 'ok';
     }
     // The field appears only in calls that succeeded, so the earlier ones did not.
-    if (meaning === 'ok' && field === 'outcome' && this.#assumedLine !== undefined) {
-      throw this.#unclearOutcome(field, '', this.#assumedLine);
+    if (meaning === 'ok' && field === 'outcome' && this.#firstAssumedOkLine !== undefined) {
+      throw this.#explainUnclearOutcome(field, '', this.#firstAssumedOkLine);
     }
     // Outside Jepsen, a call is often said to have failed when its client gave up.
-    if (meaning === 'fail' && typeof error === 'string' && GAVE_UP.test(error)) return 'info';
+    if (meaning === 'fail' && typeof error === 'string' && TIMEOUT_ERROR.test(error)) return 'info';
     if (meaning !== undefined && meaning !== 'invoke') return meaning;
-    if (error !== undefined) return byError;
+    if (error !== undefined) return outcomeOfError;
     if (readFlag(word) === undefined) {
       const remedy = `replace the word in the file; --field ${field}= would also ignore its failures and timeouts`;
       throw this.#malformed(line, field, `ok, fail, unknown or not_found (${remedy})`, word);
     }
-    if (isPlainReturn && !isChosen) throw this.#unclearOutcome(field, word, line);
+    if (isPlainReturn && !isNamedByUser) throw this.#explainUnclearOutcome(field, word, line);
     return 'info';
   }
 
-  #unclearOutcome(field: Field, word: Json, line: number): UsageError {
+  #explainUnclearOutcome(field: Field, word: Json, line: number): UsageError {
     const name = this.layout.nameOf(field);
     const success =
       word === '' ? `error=${name} if only failed calls have it` : 'outcome= if the call succeeded';
@@ -414,13 +440,13 @@ export class Translation {
     );
   }
 
-  #error(entry: JsonObject): Json | undefined {
+  #readError(entry: JsonObject): Json | undefined {
     const error = at(entry, this.layout.paths.error);
     const flag = readFlag(error);
     return flag === null || flag === false || meaningOf(error) === 'ok' ? undefined : error;
   }
 
-  #outputOrOutcome(line: number): UsageError {
+  #explainAmbiguousOutput(line: number): UsageError {
     const name = this.#outputName;
     return this.#source.malformed(
       line,
@@ -430,7 +456,7 @@ export class Translation {
     );
   }
 
-  #typeless(entry: JsonObject, word: Json | undefined, line: number): UsageError {
+  #explainMissingType(entry: JsonObject, word: Json | undefined, line: number): UsageError {
     const has = word === undefined ? ` (the entry has ${Object.keys(entry).slice(0, 20).join(', ')})` : '';
     const error = this.#malformed(line, 'type', `one of invoke, ok, fail, info${has}`, word);
     if (typeof (entry as Entry)['Kind'] === 'boolean')
@@ -450,10 +476,21 @@ export class Translation {
   }
 }
 
+/** Porcupine's events have a flag in place of a type, which is true for a return. */
+function meaningOfEventType(word: Json | undefined): Meaning | undefined {
+  if (typeof word !== 'boolean') return meaningOf(word);
+  return word ? 'return' : 'invoke';
+}
+
+function classifyError(error: Json | undefined): Outcome {
+  if (error === undefined) return 'ok';
+  return meaningOf(error) === 'absent' ? 'absent' : 'info';
+}
+
 /** A read that found no key has succeeded. Any other call that found none has changed nothing. */
-function typeOf(outcome: Outcome | 'invoke', named: Named | undefined): OperationType {
+function typeOf(outcome: Outcome | 'invoke', info: FunctionInfo | undefined): OperationType {
   if (outcome !== 'absent') return outcome;
-  return named?.asks === true ? 'ok' : 'fail';
+  return info?.isRead === true ? 'ok' : 'fail';
 }
 
 /** Whether a field is missing, or has the value that Go gives to an unset one. */

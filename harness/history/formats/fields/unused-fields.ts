@@ -8,16 +8,16 @@ import { at, type Layout, type Path } from './layout.ts';
 import { meaningOf, plainName, rankOf } from './vocabulary.ts';
 
 /** Names of measurements, servers and the parts of a log line. */
-const HARMLESS = new RegExp(
+const HARMLESS_NAME = new RegExp(
   '^(?:latency|duration|elapsed|took|attempt|retr[iy]|seq|trace|span|(?:request|req|op|call)id|uuid)|' +
     '^(?:server|host|endpoint|replica|leader|term|revision|version|level|severity|msg|message|caller|note|comment)$',
 );
-/** A field that has this many values before one recurs numbers the calls. */
+/** A field with this many distinct values and no repeat is an id of calls, and is not a key. */
 const DISTINCT_MAX = 10_000;
-/** In so few calls, no key need recur. */
-const FEW = 10;
+/** With fewer values than this, a text field may be a key even if no value repeats. */
+const FEW_VALUES = 10;
 
-class Watched {
+class WatchedField {
   readonly path: Path;
   readonly #values = new Set<string | number>();
   #recurs = false;
@@ -32,10 +32,12 @@ class Watched {
     this.path = path;
   }
 
-  /** Where the field shows that it may tell objects apart. */
+  /**
+   * The line that suggests that the field is a key: that of its second value. Undefined if it does not look like one.
+   */
   get keyLine(): number | undefined {
     const areFewNames =
-      this.#values.size < FEW && [...this.#values].some((value) => typeof value === 'string');
+      this.#values.size < FEW_VALUES && [...this.#values].some((value) => typeof value === 'string');
     return this.#recurs || areFewNames ? this.#differsLine : undefined;
   }
 
@@ -44,14 +46,15 @@ class Watched {
     return this.#failsLine ?? (this.#isEverTrue ? this.#falseLine : undefined);
   }
 
-  begin(value: Json | undefined, line: number): void {
+  seeInvocation(value: Json | undefined, line: number): void {
     const { size } = this.#values;
     if ((typeof value !== 'string' && typeof value !== 'number') || size === DISTINCT_MAX) return;
-    if (this.#values.add(value).size === size) this.#recurs = true;
+    this.#values.add(value);
+    if (this.#values.size === size) this.#recurs = true;
     else if (size === 1) this.#differsLine = line;
   }
 
-  end(value: Json | undefined, line: number, isUpdate: boolean): void {
+  seeCompletion(value: Json | undefined, line: number, isUpdate: boolean): void {
     const meaning = meaningOf(value);
     if (meaning === 'fail' || meaning === 'info') this.#failsLine ??= line;
     // Many fields count 0 and 1, and few of them are flags.
@@ -68,8 +71,8 @@ export interface Doubt {
 
 export class UnusedFields {
   readonly #layout: Layout;
-  readonly #watched: Watched[] = [];
-  #known = 0;
+  readonly #watched: WatchedField[] = [];
+  #pathsSeen = 0;
 
   constructor(layout: Layout) {
     this.#layout = layout;
@@ -77,12 +80,12 @@ export class UnusedFields {
 
   /** Looks at an entry that begins a call without a key. */
   seeKeyless(entry: JsonObject, line: number): void {
-    for (const field of this.#all()) field.begin(at(entry, field.path), line);
+    for (const field of this.#updateWatched()) field.seeInvocation(at(entry, field.path), line);
   }
 
   /** Looks at an entry that counts as a success, because no known field says otherwise. */
   seeAssumed(entry: JsonObject, line: number, isUpdate: boolean): void {
-    for (const field of this.#all()) field.end(at(entry, field.path), line, isUpdate);
+    for (const field of this.#updateWatched()) field.seeCompletion(at(entry, field.path), line, isUpdate);
   }
 
   get doubtOnKey(): Doubt | undefined {
@@ -111,11 +114,11 @@ export class UnusedFields {
     return { line: found.failsLine, message: `"${name}" may say that this call did not succeed; ${remedy}` };
   }
 
-  #all(): readonly Watched[] {
+  #updateWatched(): readonly WatchedField[] {
     const { unusedPaths } = this.#layout;
-    while (this.#known < unusedPaths.length) {
-      const path = unusedPaths[this.#known++];
-      if (!HARMLESS.test(plainName(path[path.length - 1]))) this.#watched.push(new Watched(path));
+    while (this.#pathsSeen < unusedPaths.length) {
+      const path = unusedPaths[this.#pathsSeen++];
+      if (!HARMLESS_NAME.test(plainName(path[path.length - 1]))) this.#watched.push(new WatchedField(path));
     }
     return this.#watched;
   }

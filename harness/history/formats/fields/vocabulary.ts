@@ -68,7 +68,7 @@ const WORDS: Readonly<Record<Meaning, string>> = {
   info: 'info unknown timeout timedout indeterminate ambiguous pending crashed maybe error err failure',
 };
 
-/** Also remembers the first other spellings, and with null the first words without a meaning. */
+/** The meaning of each word. It also caches other spellings from the file, and has null for words without a meaning. */
 const MEANINGS = new Map<string, Meaning | null>(
   Object.entries(WORDS).flatMap(([meaning, words]) =>
     words.split(' ').map((word) => [word, meaning as Meaning]),
@@ -78,7 +78,7 @@ const MEANINGS = new Map<string, Meaning | null>(
 const REMEMBERED_MAX = 200;
 const WORD_LENGTH_MAX = 20;
 
-/** What a type or an outcome means. Undefined if it is no usual word. */
+/** What a type or an outcome means. Undefined for an unknown word. */
 export function meaningOf(word: Json | undefined): Meaning | undefined {
   if (typeof word !== 'string' || word === '' || word.length > WORD_LENGTH_MAX) return undefined;
   let meaning = MEANINGS.get(word);
