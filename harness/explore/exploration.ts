@@ -73,7 +73,8 @@ export class ExplorationTally {
 
   /** Whether the checker `caughtBy` has failed in some run, or any checker if the policy names none. */
   get hasAwaitedFailure(): boolean {
-    return this.failureGroups.some(({ isCaught = false }) => isCaught || this.#policy.caughtBy === undefined);
+    if (this.#policy.caughtBy === undefined) return this.#groupsByKind.size > 0;
+    return this.failureGroups.some(({ isCaught }) => isCaught === true);
   }
 
   add(scenario: Scenario, outcome: Outcome): void {

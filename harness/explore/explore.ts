@@ -4,7 +4,7 @@
  *
  * No further run begins once the runs or the time budget are used up, or once the search is *stopped*: by a failure
  * (unless it is told to keep going), by a bug in the target's client, or by a harness that cannot make any run. Runs in
- * progress are still awaited and counted, with two exceptions: see `#canEndEarly` and `#makeRun`.
+ * progress are still awaited and counted, with two exceptions: see `#canEndEarly` and `isLostToBudget`.
  */
 import { messageOf, UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
@@ -101,8 +101,7 @@ export class Explorer {
     const { signal, triage } = this.#request;
     try {
       while (this.#mayStartRun()) {
-        const wasCounted = await this.#makeRun();
-        if (!wasCounted) return;
+        if ((await this.#makeRun()) === 'dropped') return;
         if (triage !== undefined && this.#isSimulated) await this.#makeReruns(triage);
       }
     } catch (error) {
@@ -121,7 +120,7 @@ export class Explorer {
     return this.#startedRuns === 0 || fitsBudget(draw(String(this.#nextSeed)));
   }
 
-  async #makeRun(): Promise<boolean> {
+  async #makeRun(): Promise<'counted' | 'dropped'> {
     const { draw, triage, ended, hasSlowRuns = false } = this.#request;
     const seed = this.#nextSeed;
     const isObserved = this.#startedRuns % OBSERVE_EVERY_RUNS === 0;
@@ -129,14 +128,14 @@ export class Explorer {
     const scenario = draw(String(seed));
     this.#inProgress.set(seed, scenario);
     const startedAtMs = performance.now();
-    const { shareMs, untilEndMs } = this.#findLimits();
+    const { isEndOfBudget } = this.#findLimit();
     const outcome = await this.#evaluate(scenario, { features: isObserved, mayEndEarly: hasSlowRuns });
 
     // A run that the end of the budget has cut short before it failed says nothing about the system. If no other run
     // has ended, it is counted anyway, because it tells the user where the time went.
-    const hasBudgetEnded = this.#isSimulated ? untilEndMs < shareMs : this.#remainingMs <= 0;
+    const hasBudgetEnded = this.#isSimulated ? isEndOfBudget : this.#remainingMs <= 0;
     const isLostToBudget = hasBudgetEnded && outcome.wasCutShort === true && outcome.valid !== false;
-    if (this.#canEndEarly() || (isLostToBudget && this.#tally.totals.runs > 0)) return false;
+    if (this.#canEndEarly() || (isLostToBudget && this.#tally.totals.runs > 0)) return 'dropped';
 
     // If a failing run was cut short, `cut` is a shorter scenario that still reaches the failure.
     this.#tally.add(outcome.cut ?? scenario, outcome);
@@ -145,38 +144,33 @@ export class Explorer {
     ended?.(scenario, outcome, performance.now() - startedAtMs);
     this.#inProgress.delete(seed);
     if (this.#canEndEarly()) this.#earlyEnd.resolve(undefined);
-    return true;
+    return 'counted';
   }
 
-  /** The limits of a simulated run that begins now. Both are infinite without a budget. */
-  #findLimits(): { shareMs: number; untilEndMs: number } {
+  /** The time limit of a simulated run that begins now: its share of the budget, or the budget's end if sooner. */
+  #findLimit(): { limitMs: number; isEndOfBudget: boolean } {
     const { budgetMs = Infinity, hasSlowRuns = false } = this.#request;
     const leastMs = this.#tally.totals.runs === 0 ? FIRST_RUN_MS_MIN : 0;
-    return {
-      shareMs: hasSlowRuns ? Infinity : Math.max(SHARE_OF_RUN.ofBudget * budgetMs, SHARE_OF_RUN.minMs),
-      untilEndMs: Math.max(this.#remainingMs + GRACE_MS, leastMs),
-    };
+    const shareMs = hasSlowRuns ? Infinity : Math.max(SHARE_OF_RUN.ofBudget * budgetMs, SHARE_OF_RUN.minMs);
+    const untilEndMs = Math.max(this.#remainingMs + GRACE_MS, leastMs);
+    return { limitMs: Math.ceil(Math.min(shareMs, untilEndMs)), isEndOfBudget: untilEndMs < shareMs };
   }
 
   #evaluate(scenario: Scenario, options: EvaluateOptions = {}): Promise<Outcome> {
     const { evaluator, signal, counted, budgetMs } = this.#request;
-    const { shareMs, untilEndMs } = this.#findLimits();
     // On real clusters, the evaluator limits the runs (strategies/real-budget.ts).
     const isLimited = budgetMs !== undefined && this.#isSimulated;
-    const realLimitMs = isLimited ? Math.ceil(Math.min(shareMs, untilEndMs)) : undefined;
-    return unknownIfHarnessFails(
-      evaluator.evaluate(scenario, { ...options, ...defined({ counted, realLimitMs }) }),
-      signal,
-    );
+    const realLimitMs = isLimited ? this.#findLimit().limitMs : undefined;
+    const outcome = evaluator.evaluate(scenario, { ...options, ...defined({ counted, realLimitMs }) });
+    return unknownIfHarnessFails(outcome, signal);
   }
 
-  /** Call after the tally has counted the outcome. */
-  #mustStopAfter(outcome: Outcome): boolean {
+  #mustStopAfter(countedOutcome: Outcome): boolean {
     const { keepGoing, harnessFailuresMax = HARNESS_FAILURES_TO_GIVE_UP } = this.#request;
     const tally = this.#tally;
     if (!keepGoing && tally.hasAwaitedFailure) return true;
     // A client that reports wrong outcomes would spoil further runs too.
-    if (outcome.hasClientBug === true) return true;
+    if (countedOutcome.hasClientBug === true) return true;
     const hasHarnessAlwaysFailed = tally.unknownRuns.state.harnessFailures === tally.totals.runs;
     return tally.totals.runs === harnessFailuresMax && hasHarnessAlwaysFailed;
   }
@@ -189,11 +183,11 @@ export class Explorer {
     return [...this.#inProgress.values()].every(isLongerThanAFailedRun);
   }
 
-  /** Lets triage repeat failing runs with fewer faults, for as long as it has questions and the budget has time. */
+  /** Lets triage repeat failing runs with fewer faults, until it has nothing to investigate or the time is up. */
   async #makeReruns(triage: Triage): Promise<void> {
     const hasTime = (): boolean => this.#remainingMs > 0 && !this.#request.signal.aborted;
     const rerun: Rerun = async (scenario) => (hasTime() ? this.#evaluate(scenario) : undefined);
-    let hasQuestions = true;
-    while (hasQuestions && hasTime()) hasQuestions = await triage.investigate(rerun);
+    let hasMoreToDo = true;
+    while (hasMoreToDo && hasTime()) hasMoreToDo = await triage.investigate(rerun);
   }
 }

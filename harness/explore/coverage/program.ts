@@ -34,6 +34,7 @@ export interface ScannedProgram extends AssertionCalls {
   readonly probed: readonly ProbedPoint[];
   /** What to pass to the runs as `EvaluateOptions.counted`, so that they measure these points. */
   readonly counted: CoverageSubject;
+  /** The source files of a node program. */
   readonly inputs: readonly string[];
 }
 
@@ -88,10 +89,8 @@ export async function scanApplication(
   entries: readonly string[],
 ): Promise<ScannedProgram> {
   const { findPoints } = await import('./application.ts');
-  return {
-    ...EMPTY_SCAN,
-    ...arrangePoints(await findPoints(entries), { nodeModule: targetModule, entries }),
-  };
+  const points = await findPoints(entries);
+  return { ...EMPTY_SCAN, ...arrangePoints(points, { nodeModule: targetModule, entries }) };
 }
 
 /**
@@ -124,6 +123,7 @@ async function scanUncached(nodeModule: string, { withPoints }: ScanOptions): Pr
   return { ...calls, ...arrangePoints(points, { nodeModule }), inputs };
 }
 
+/** Sorts the points by file and position, without duplicates. A run reports its bits in this order. */
 function arrangePoints(
   points: readonly ProbedPoint[],
   program: Omit<CoverageSubject, 'digest'>,

@@ -107,11 +107,8 @@ export class CoverageTally {
     );
     const required = requiredNames.map((name) => ({ kind: 'sometimes', name }) as const);
     // Of several mentions of an assertion, the first is kept. Those that know the file and line come first.
-    const mentions = Map.groupBy<string, Assertion>(
-      [...inSource, ...declared, ...reached, ...required],
-      createAssertionKey,
-    );
-    return [...mentions.values()]
+    const mentions: Assertion[] = [...inSource, ...declared, ...reached, ...required];
+    return [...Map.groupBy(mentions, createAssertionKey).values()]
       .map(([first]) => ({ ...first, runs: this.#runsByAssertion[first.kind].get(first.name) ?? 0 }))
       .sort((a, b) => a.runs - b.runs);
   }

@@ -68,9 +68,7 @@ export class ClusterReuse {
 
   constructor(request: ReuseRequest) {
     this.#request = request;
-    const abilities = [...collectAbilities(request.parts)].filter(
-      (ability) => !ON_DEMAND_ABILITIES.includes(ability),
-    );
+    const abilities = [...collectAbilities(request.parts).difference(new Set(ON_DEMAND_ABILITIES))];
     this.#kept = new KeptCluster(request.runtime, this.#scratchDirectory, abilities);
   }
 
@@ -80,7 +78,7 @@ export class ClusterReuse {
         await this.#release();
         return perform(this.#request.runtime);
       }
-      await this.#testPreviousWorkload();
+      await this.#runPendingKeyTest();
       // A workload that is not tested yet gets a fresh cluster. That cluster is then kept for the workload's key test.
       if (this.#keyTests.get(scenario.workload) !== 'passed') await this.#release();
       try {
@@ -128,7 +126,7 @@ export class ClusterReuse {
     await this.#kept
       .saveDisks(directory)
       .catch((error: unknown) => observer.phase(`the nodes' data could not be saved: ${messageOf(error)}`));
-    // The reports of a failure are written again from its results.
+    // Each removal of secret data is noted in the stored results, from which the reports are written again later.
     for (const note of removeSecretData(directory)) await saveRun(directory, withNote(record, note), []);
   }
 
@@ -142,24 +140,19 @@ export class ClusterReuse {
     return claimsCoverFaults && hasLeftClusterHealthy(record) && hasOnlyKeyedOperations(record);
   }
 
-  async #testPreviousWorkload(): Promise<void> {
+  async #runPendingKeyTest(): Promise<void> {
     const previous = this.#previousRun;
     if (previous === undefined || this.#keyTests.has(previous.scenario.workload)) return;
     const { workload } = previous.scenario;
-    this.#request.observer.phase(
-      `checking that the workload ${workload} can use the cluster again, with new keys`,
-      'routine',
-    );
-    const context = {
-      ...this.#request,
-      runtime: this.#kept.runtime,
-      scratchDirectory: this.#scratchDirectory,
-    };
+    const status = `checking that the workload ${workload} can use the cluster again, with new keys`;
+    this.#request.observer.phase(status, 'routine');
+    const { runtime } = this.#kept;
+    const context = { ...this.#request, runtime, scratchDirectory: this.#scratchDirectory };
     const result = await runKeyTest(previous, context);
     this.#keyTests.set(workload, result.kind === 'passed' ? 'passed' : 'not-passed');
     if (result.kind === 'passed') return;
 
-    // A test without a directory could not be run at all, so it is not repeated.
+    // A faulty client fails the repetition too. A test that could not be run has no directory, and is not repeated.
     const repetition = result.directory === undefined ? undefined : await runKeyTest(previous, context);
     if (repetition?.kind !== 'passed') {
       this.notes.push(describeNoReuse(workload, result));
@@ -182,20 +175,20 @@ type FailedKeyTest = Exclude<KeyTestResult, { kind: 'passed' }>;
 
 function describeRareBug(workload: string, { summary, directory }: FailedKeyTest): string {
   return (
-    `The system may have a rare bug${pointTo(directory)}. A short run of the workload ${workload} failed on a used ` +
-    `cluster without faults, and then passed with other keys. ${summary}`
+    `The system may have a rare bug${formatSeeDirectory(directory)}. A short run of the workload ${workload} failed ` +
+    `on a used cluster without faults, and then passed with other keys. ${summary}`
   );
 }
 
 function describeNoReuse(workload: string, { summary, directory }: FailedKeyTest): string {
   return (
     `Each run of the workload ${workload} had a fresh cluster, because a short run with new keys on a used ` +
-    `cluster did not pass${pointTo(directory)}. The client may not use its whole \`key\`, or the system has a bug: ` +
-    summary
+    `cluster did not pass${formatSeeDirectory(directory)}. The client may not use its whole \`key\`, or the ` +
+    `system has a bug: ${summary}`
   );
 }
 
 /** This goes before the check's summary in a message, because the terminal shortens long lines. */
-function pointTo(directory: string | undefined): string {
+function formatSeeDirectory(directory: string | undefined): string {
   return directory === undefined ? '' : ` (see ${fromHere(directory)})`;
 }

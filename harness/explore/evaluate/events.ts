@@ -125,9 +125,8 @@ export abstract class EventLog implements SimObserver, SimJournal {
     const innermost = frames.at(0);
     if (innermost === undefined) return undefined;
     const caller = frames.find(({ file }) => file !== innermost.file);
-    return caller === undefined
-      ? formatFrame(innermost)
-      : `${formatFrame(innermost)} (from ${formatFrame(caller)})`;
+    const origin = caller === undefined ? '' : ` (from ${formatFrame(caller)})`;
+    return formatFrame(innermost) + origin;
   };
 
   #noteSend(entry: Entry<'send'>): void {

@@ -22,7 +22,7 @@ import { Watchdog } from './pool-watchdog.ts';
 import { describeCut } from '../../run/drive/cut.ts';
 
 const STDERR_CHARACTERS_MAX = 4000;
-const EXIT_MS = 500;
+const EXIT_GRACE_MS = 500;
 /** The share of its heap that a process may fill before V8 first collects old objects. */
 const INITIAL_HEAP_SHARE = 1 / 8;
 /** A later Node.js gets no tuning flags. It may have dropped one of them, and would then refuse to start. */
@@ -207,7 +207,7 @@ async function endProcess(child: ChildProcess): Promise<void> {
   child.removeAllListeners('message').removeAllListeners('close');
   const hasExited = child.exitCode !== null || child.signalCode !== null;
   if (child.pid === undefined || hasExited) return;
-  const timer = setTimeout(() => child.kill('SIGKILL'), EXIT_MS);
+  const timer = setTimeout(() => child.kill('SIGKILL'), EXIT_GRACE_MS);
   const exited = once(child, 'exit');
   if (child.connected) child.disconnect();
   await exited;

@@ -115,17 +115,19 @@ export async function simulate(
   let checksum: string;
   try {
     const takeDown = (): Promise<void> => cluster.stop();
-    // An interrupted run must still have a result, except for a debugger, whose user should not wait for a slow start.
-    const signal = onlooker === undefined ? timeUp : options.signal;
+    // An interruption does not abort the start, because the run must still have a result. Only the user of a debugger
+    // needs no result, and should not wait for a slow start.
+    const hasDebugger = onlooker !== undefined;
+    const signal = hasDebugger ? options.signal : timeUp;
     const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal }) };
-    const cutOutcome = await startCluster(cluster, start).catch((error: unknown) => {
+    const outcomeOfCutStart = await startCluster(cluster, start).catch((error: unknown) => {
       const ranOutOfTime = timeUp?.aborted === true && error instanceof HarnessError;
       if (!ranOutOfTime) throw error;
       if (isExternalSystem) cluster.world.freeze();
       return recordCutStart(cluster.world, recorder, cluster.time);
     });
-    if (cutOutcome !== undefined) {
-      outcome = cutOutcome;
+    if (outcomeOfCutStart !== undefined) {
+      outcome = outcomeOfCutStart;
     } else {
       await assertHealthy(cluster);
       startedNs = cluster.time.now();
@@ -140,13 +142,11 @@ export async function simulate(
     await cluster.stop();
   }
 
+  const eventLimit = findCut(recorder.operations)?.events;
   const nodes = [...plan.nodes, ...(plan.spares ?? [])];
   return {
     ...outcome,
-    scenario: {
-      ...stepBudget.limit(scenario),
-      ...defined({ eventLimit: findCut(recorder.operations)?.events }),
-    },
+    scenario: { ...stepBudget.limit(scenario), ...defined({ eventLimit }) },
     eventCounts,
     plan,
     history: recorder.operations,

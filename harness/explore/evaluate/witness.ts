@@ -121,6 +121,7 @@ function withActualStart(fault: FaultRecord, { startedNs }: SimulatedRun, log: E
   return stop === undefined ? fault : { ...fault, start: stop.time - startedNs };
 }
 
+/** For a kill or pause: what the node sent just before and after it (`between`), and the writes that it `lost`. */
 function describeInterruption(
   { nodes, start, end = Infinity, effect }: FaultRecord,
   { startedNs }: SimulatedRun,
@@ -129,8 +130,8 @@ function describeInterruption(
   if (effect?.stops !== true) return {};
   const stops = log.stops.filter(({ node, time }) => nodes.includes(node) && time >= startedNs + start);
   const between = nodes.length === 1 && stops.length > 0 ? findOutputsAround(stops[0], log) : undefined;
-  const deaths = effect.by === 'pause' ? [] : stops.filter(({ time }) => time <= startedNs + end);
-  const lost = [...new Set(deaths.flatMap((death) => death.lost ?? []))];
+  const crashes = effect.by === 'pause' ? [] : stops.filter(({ time }) => time <= startedNs + end);
+  const lost = [...new Set(crashes.flatMap((crash) => crash.lost ?? []))];
   return { ...defined({ between }), ...(lost.length > 0 && { lost }) };
 }
 

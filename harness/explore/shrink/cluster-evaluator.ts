@@ -97,7 +97,8 @@ export class ClusterEvaluator implements TryEvaluator {
   async #runAlone(scenario: Scenario): Promise<TryOutcome> {
     await this.#kept.release();
     const { outcome } = await this.#run(scenario, this.#runtime);
-    if (scenario === this.#awaitingConfirmation && outcome.valid !== false) this.#unconfirmedFailures++;
+    const failedOnlyWhenShared = scenario === this.#awaitingConfirmation && outcome.valid !== false;
+    if (failedOnlyWhenShared) this.#unconfirmedFailures++;
     if (this.#unconfirmedFailures >= UNCONFIRMED_FAILURES_MAX) this.#mayShare = false;
     this.#awaitingConfirmation = undefined;
     return outcome;
@@ -130,28 +131,25 @@ export class ClusterEvaluator implements TryEvaluator {
   /** `effect` is equal for equal runs. It is absent if the run changed no data, or if the data was not restored. */
   async #runAndRestore(scenario: Scenario): Promise<{ outcome: TryOutcome; effect?: object }> {
     const { record, ...run } = await this.#run(scenario, this.#kept.runtime);
-    // The log of changes adds triggers to the database, so even the first run on a shared application is not fresh.
+    // Restoring needs triggers in the database, so even the first run on a shared application is not a fresh run.
     const outcome = { ...run.outcome, isShared: true };
     this.#awaitingConfirmation = outcome.valid === false ? scenario : undefined;
     const isRestorable = outcome.valid !== false && hasLeftClusterHealthy(record);
-    const changedTables = isRestorable ? await this.#kept.restore() : undefined;
-    if (changedTables === undefined) {
+    const changedRows = isRestorable ? await this.#kept.restore() : undefined;
+    if (changedRows === undefined) {
       if (isRestorable) this.#mayShare = false;
       await this.#kept.releaseQuietly();
+      return { outcome };
     }
-    if (changedTables === undefined || changedTables.length === 0) return { outcome };
-    return { outcome, effect: [changedTables, record.results.counts] };
+    if (changedRows.length === 0) return { outcome };
+    return { outcome, effect: { changedRows, counts: record.results.counts } };
   }
 
   async #run(scenario: Scenario, runtime: Runtime): Promise<{ outcome: TryOutcome; record: RunRecord }> {
     const store = join(this.#directory, 'store');
     try {
-      const run = await writeRun(scenario, this.#testbed, {
-        store,
-        runtime,
-        reporters: [],
-        signal: this.#signal,
-      });
+      const options = { store, runtime, reporters: [], signal: this.#signal };
+      const run = await writeRun(scenario, this.#testbed, options);
       const outcome = await readOutcome(run, this.#kind);
       if (outcome.valid !== false) return { outcome, record: run.record };
       const directory = join(this.#directory, `failed-${this.#failedCount++}`);

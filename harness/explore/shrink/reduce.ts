@@ -33,8 +33,9 @@ export async function reduce(session: ShrinkSession, target: Target): Promise<vo
   }
   await applyRounds(session);
   if (await listFinalOperations(session, target)) await applyRounds(session);
-  // An oversized run (session.ts) must not be the result, so go back and shrink again without accepting such runs.
-  if (session.revertOversized()) await reduce(session, target);
+  if (!session.isLargerThanOriginal(session.best)) return;
+  session.forbidLargerRuns();
+  await reduce(session, target);
 }
 
 async function applyRounds(

@@ -55,11 +55,8 @@ export function toRun(scenario: Scenario, { evidence, ...outcome }: TryOutcome, 
   const clues = readClues(scenario, evidence);
   // A repetition on real nodes may be faster, and must not go on to steps that this run has never taken.
   const hasRealSteps = scenario.steps !== undefined && !runtime.simulates;
-  return {
-    scenario: hasRealSteps ? withStepsAsRun(clues) : scenario,
-    outcome,
-    guesses: listGuesses(clues, runtime),
-  };
+  const repeatable = hasRealSteps ? withStepsAsRun(clues) : scenario;
+  return { scenario: repeatable, outcome, guesses: listGuesses(clues, runtime) };
 }
 
 export class Runner {
@@ -71,6 +68,7 @@ export class Runner {
   readonly #runtime: Runtime;
   readonly #failedChecker: string;
   readonly #signal: AbortSignal | undefined;
+  /** By the hash of a scenario, its runs in the order of repetition. A simulated scenario has only one run. */
   readonly #runs = new Map<string, Promise<Run>[]>();
   #runningCount = 0;
   /** The reason for each failure of the harness since the last usable run. */
@@ -132,35 +130,29 @@ export class Runner {
 
   /** Runs a scenario that has failed once more, without the cache. Undefined if the runs have ended. */
   async rerun(scenario: Scenario, options: TryOptions = {}): Promise<TryOutcome | undefined> {
-    // The scenario has run before, so the harness is to blame for any error.
-    const outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, () => true);
+    const outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, 'rerun');
     return this.hasEnded ? undefined : outcome;
   }
 
   async #runCandidate(scenario: Scenario): Promise<Run> {
-    // In a small run, a wrong response of the system can look like a bug in the user's target, because no correct
-    // response comes before it. The harness is not to blame for such a UsageError.
-    const blamesHarness = (error: unknown): boolean => !(error instanceof UsageError);
     const options = this.#chooseOptions(scenario);
-    let outcome = await this.#evaluate(scenario, options, blamesHarness);
+    let outcome = await this.#evaluate(scenario, options, 'candidate');
     // Data of earlier tries may have caused the failure, so only a failure on a fresh cluster counts.
     if (outcome.isShared === true && outcome.failure?.kind === this.#failedChecker)
-      outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, blamesHarness);
+      outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, 'candidate');
     return toRun(scenario, outcome, this.#runtime);
   }
 
   /** Never rejects. On a real cluster, a failure of the harness says nothing about the scenario, so it is run again. */
-  async #evaluate(
-    scenario: Scenario,
-    options: TryOptions,
-    blamesHarness: (error: unknown) => boolean,
-  ): Promise<TryOutcome> {
+  async #evaluate(scenario: Scenario, options: TryOptions, kind: 'candidate' | 'rerun'): Promise<TryOutcome> {
     if (this.hasEnded) return HARNESS_FAILURE_OUTCOME;
     this.#runningCount++;
     const outcome: TryOutcome = await this.#evaluator.evaluate(scenario, options).catch((error: unknown) => ({
       ...HARNESS_FAILURE_OUTCOME,
       unknown: messageOf(error),
-      harnessFailed: blamesHarness(error),
+      // A candidate can cause a UsageError: in a small run, a wrong response of the system looks like a bug in the
+      // user's target, because no correct response comes before it. A rerun's scenario is known to be runnable.
+      harnessFailed: kind === 'rerun' || !(error instanceof UsageError),
     }));
     this.#runningCount--;
     if (this.#signal?.aborted === true) return outcome;
@@ -173,12 +165,12 @@ export class Runner {
       return outcome;
     }
     this.#harnessFailures.push(outcome.unknown ?? '');
-    return this.#evaluate(scenario, options, blamesHarness);
+    return this.#evaluate(scenario, options, kind);
   }
 
   #chooseOptions(scenario: Scenario): TryOptions {
     return {
-      // In a guest, a list of a run's operations gives another run.
+      // In a guest, a scenario that lists a run's operations does not repeat that run, so the list is useless.
       recorded: isImplicit(scenario) && this.#runtime.isOpaque !== true,
       // A rule for late messages either lists its types of messages, or picks some of the types that occur.
       messageTypes: (scenario.settings.late ?? []).some(({ types }) => !Array.isArray(types)),

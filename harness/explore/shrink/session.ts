@@ -2,8 +2,8 @@
  * Keeps the best run of one shrinking, and watches its time. The stages (shrink.ts) propose tries, and the session
  * *accepts* the first that fails like the original run. It keeps all accepted runs, because it may have to go back:
  *
- * - A run stops at its failure, so a simpler scenario can make a larger run, in which the failure comes later. A run is
- *   *oversized* if it performs more operations or faults than the original did. No result may be oversized.
+ * - A run stops at its failure. So a simpler scenario, in which the failure comes later, can make a *larger* run: one
+ *   that performs more operations or faults than the original did. That may be a step on the way, but not the result.
  * - Unless runs repeat exactly, a run can fail by chance. So the session *measures* the best scenario by reruns.
  */
 import { countRunsToFail } from '../../repro/run/recipe.ts';
@@ -61,16 +61,18 @@ export class ShrinkSession {
   readonly budgetMs: number;
   /** Set when the time is up, when the user interrupts, or when the harness keeps failing. No more tries are made. */
   isStopped = false;
-  acceptsOversized = false;
+  /** How often each candidate is tried at least. */
   triesMin: number;
 
   readonly #options: SessionOptions;
   readonly #readElapsedMs: Clock;
   readonly #whenAborted: Promise<undefined>;
-  /** The original run, and then each accepted run. The last entry is the best. */
-  readonly #path: AcceptedRun[] = [];
+  /** The first entry is the original run, and the last entry is the best. */
+  readonly #acceptedRuns: AcceptedRun[] = [];
   /** The hashes of the scenarios that have failed once, but not in the reruns that should confirm that. */
   readonly #discarded = new Set<string>();
+  #allowsLargerRuns = false;
+  /** Replaces the budget once `extendTime` has been called. */
   #extendedLimitMs: number | undefined;
 
   /** @param startMs the time on the clock of the options at which the budget began */
@@ -88,16 +90,16 @@ export class ShrinkSession {
   }
 
   get original(): Run {
-    return this.#path[0];
+    return this.#acceptedRuns[0];
   }
 
   get best(): AcceptedRun {
-    return this.#path[this.#path.length - 1];
+    return this.#acceptedRuns[this.#acceptedRuns.length - 1];
   }
 
   get state(): ShrinkProgress {
     const { scenario, outcome } = this.best;
-    return { scenario, outcome, tried: this.runner.triedCount, accepted: this.#path.length - 1 };
+    return { scenario, outcome, tried: this.runner.triedCount, accepted: this.#acceptedRuns.length - 1 };
   }
 
   get elapsedMs(): number {
@@ -142,15 +144,23 @@ export class ShrinkSession {
   }
 
   revertTo(run: AcceptedRun): void {
-    this.#path.length = this.#path.indexOf(run) + 1;
+    this.#acceptedRuns.length = this.#acceptedRuns.indexOf(run) + 1;
   }
 
-  /** Goes back to the last run that was not oversized, and refuses such runs from then on. False if it is the best. */
-  revertOversized(): boolean {
-    if (!this.#isOversized(this.best)) return false;
-    while (this.#isOversized(this.best)) this.#path.pop();
-    this.acceptsOversized = false;
-    return true;
+  allowLargerRuns(): void {
+    this.#allowsLargerRuns = true;
+  }
+
+  /** Also goes back to the last accepted run that was not larger than the original. */
+  forbidLargerRuns(): void {
+    this.#allowsLargerRuns = false;
+    while (this.isLargerThanOriginal(this.best)) this.#acceptedRuns.pop();
+  }
+
+  isLargerThanOriginal(run: Run): boolean {
+    const limit = countPerformed(this.original);
+    const operationsVary = this.rules.isChaotic && run.scenario.operations === undefined;
+    return exceedsLimit(run, operationsVary ? { ...limit, operations: Infinity } : limit);
   }
 
   /** Sets `triesMin` by how often the best scenario fails. A recipe is not measured, because its runs are long. */
@@ -176,7 +186,7 @@ export class ShrinkSession {
     const { fails } = this.best;
     const neverFailsAgain = fails.times === 0 && fails.of >= runsWithoutFailure;
     if (!neverFailsAgain || this.best === this.original) return;
-    this.#path.pop();
+    this.#acceptedRuns.pop();
     // The previous scenario has candidates that were never tried, so shrinking does not count as finished.
     this.isStopped = true;
     await this.measureResult();
@@ -204,7 +214,7 @@ export class ShrinkSession {
   }
 
   #push(run: Run, runMs: number): void {
-    this.#path.push({ ...run, runMs, fails: { times: 0, of: 0 } });
+    this.#acceptedRuns.push({ ...run, runMs, fails: { times: 0, of: 0 } });
     this.#options.progress?.(this.state);
   }
 
@@ -218,7 +228,7 @@ export class ShrinkSession {
     await this.#measure((fails) => fails.times >= failures || hasPassedTooOften(fails));
     if (!hasPassedTooOften(this.best.fails)) return true;
     this.#discarded.add(hashScenario(run.scenario));
-    this.#path.pop();
+    this.#acceptedRuns.pop();
     return false;
   }
 
@@ -228,19 +238,14 @@ export class ShrinkSession {
     if (this.#discarded.has(hashScenario(run.scenario))) return false;
     // A failure can be listed as known for one kind of fault. Replacing a fault by that kind must not hide a new bug.
     if (outcome.isKnown === true && this.best.outcome.isKnown !== true) return false;
-    if (!this.acceptsOversized && this.#isOversized(run)) return false;
+    if (!this.#allowsLargerRuns && this.isLargerThanOriginal(run)) return false;
     // A guess saves most of the time, and so is exempt from the remaining conditions.
     if (kind === 'guess') return true;
     // If the check has no operations to judge, the repro can never pass, and so cannot show that the bug is fixed.
     const losesEvidence = this.best.outcome.hasJudged === true && outcome.hasJudged !== true;
     if (!this.rules.isExact && losesEvidence) return false;
+    // A run without a fault proves that fault needless, even if the clients do more in it.
     return kind === 'proof' || !this.#onlyAddsOperations(run);
-  }
-
-  #isOversized(run: Run): boolean {
-    const limit = countPerformed(this.original);
-    const operationsVary = this.rules.isChaotic && run.scenario.operations === undefined;
-    return exceedsLimit(run, operationsVary ? { ...limit, operations: Infinity } : limit);
   }
 
   /** Whether the candidate removes nothing, yet its clients do more, as when final reads must wait for an election. */

@@ -55,7 +55,7 @@ export interface Shrunk extends ShrinkProgress {
   readonly unchanged?: true;
   /** Whether shrinking finished, and removing any one of the remaining faults made the failing check pass. */
   readonly needsEachFault: boolean;
-  /** Where runs repeat exactly: whether each remaining trouble was proved necessary, even if time ran out. */
+  /** In the simulator and in a guest: whether each remaining fault was proved necessary, even if time ran out. */
   readonly isProved?: boolean;
   /** On real clusters: in how many reruns the result failed. Absent if there was no time to measure that. */
   readonly fails?: MeasuredFailureRate;
@@ -81,13 +81,13 @@ export async function shrink(
   const session = await startSession(scenario, failure, evaluator, options);
   const { isExact, isChaotic } = session.rules;
   await dropSteps(session);
-  session.acceptsOversized = !isChaotic;
+  // In the simulator, a candidate whose run is larger than the original can still lead to a smaller result.
+  if (!isChaotic) session.allowLargerRuns();
   await reduce(session, options.testbed.target);
   await session.measureResult();
   const finished = !session.isStopped;
   if (finished && scenario.steps === undefined) await retryWithPortableFaults(session, options);
-  session.revertOversized();
-  session.acceptsOversized = false;
+  session.forbidLargerRuns();
 
   if (isExact) {
     // In the simulator, the proof of a finished result is quick, and needs no time limit.
@@ -131,14 +131,14 @@ async function startSession(
     if (await session.acceptFirst(scheduleTries(guesses, rules.effort.rounds[0].guessEffort))) return session;
   }
 
-  const misses: Outcome[] = [];
+  const otherOutcomes: Outcome[] = [];
   const wanted = { failure, ...defined({ symptoms: stored?.outcome.symptoms }) };
   do {
     const run = await runner.runOriginal(scenario);
     if (failsAlike(run.outcome, wanted)) return new ShrinkSession(run, runner, rules, options, startMs);
-    misses.push(run.outcome);
-  } while (misses.length < repeatsMax && now() - startMs < options.budgetMs && !runner.hasEnded);
-  throw new NotRepeated(failure, misses);
+    otherOutcomes.push(run.outcome);
+  } while (otherOutcomes.length < repeatsMax && now() - startMs < options.budgetMs && !runner.hasEnded);
+  throw new NotRepeated(failure, otherOutcomes);
 }
 
 async function dropSteps(session: ShrinkSession): Promise<void> {

@@ -115,6 +115,7 @@ export function needsMoreShrinking(
   hasBudget: boolean,
 ): boolean {
   if (shrunk === undefined) return true;
+  // Only the repro of a run in a guest stores a `setup`.
   const isInGuest = setup !== undefined;
   return !shrunk.finished && (!isInGuest || hasBudget || shrunk.faults.length > GUEST_FEW_FAULTS_MAX);
 }
@@ -132,11 +133,8 @@ export function measureFaultPlan({ parameters }: FaultPlan): number {
 }
 
 export function listTimes({ timeLimitMs, operations = [], faults }: Scenario): number[] {
-  return [
-    timeLimitMs,
-    ...operations.map(({ at }) => at),
-    ...faults.flatMap(({ start, end }) => [start, end]),
-  ];
+  const faultTimes = faults.flatMap(({ start, end }) => [start, end]);
+  return [timeLimitMs, ...operations.map(({ at }) => at), ...faultTimes];
 }
 
 function measureSettings({ delays, late = [], ...simpleSettings }: SimSettings): number {

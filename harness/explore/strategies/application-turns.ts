@@ -41,6 +41,7 @@ export function createApplicationTurns(
     const turnIndex = pickPartnerIndex(runNumber, workloads.length, turns.length);
     const turn = turns[turnIndex];
     const finishedCycles = Math.floor(Math.max(0, runNumber - 1) / cycleLength);
+    // Counts the matching turns of all lower seeds, which tells this run which kind of fault is next.
     const countEarlier = (matches: (other: ApplicationTurn) => boolean): number =>
       finishedCycles * turns.filter(matches).length + turns.slice(0, turnIndex).filter(matches).length;
     const earlierRepeats = countEarlier(({ repeatsOneKind }) => repeatsOneKind === true);
@@ -86,16 +87,16 @@ function drawTurnFaults(
   const available = [...regularParts, ...rareParts.filter(() => random.chance(rareChance))];
   const selected = filterKinds(available, turn.faults);
   // The search may lack the turn's faults, because the user has named others. The run then uses the user's faults.
-  const fallsBack = selected.length === 0;
-  const repeats = turn.repeatsOneKind === true && !fallsBack;
-  let parts = fallsBack ? available : selected;
-  if (repeats) parts = [pickRepeatedKind(selected, earlierRepeats)];
+  const lacksTurnFaults = selected.length === 0;
+  const repeatsOneKind = turn.repeatsOneKind === true && !lacksTurnFaults;
+  let parts = lacksTurnFaults ? available : selected;
+  if (repeatsOneKind) parts = [pickRepeatedKind(selected, earlierRepeats)];
 
   // A run that repeats one kind looks for a leak, and needs the full time limit.
-  const isShort = !repeats && hasLongFaults(available) && !hasLongFaults(parts);
+  const isShort = !repeatsOneKind && hasLongFaults(available) && !hasLongFaults(parts);
   const defaultMs = Math.round(fixed.timeLimitMs * (isShort ? SHORT_RUN_SHARE : 1));
   // The turn's own times leave no room for long faults, so a run that falls back on long faults ignores them.
-  const usesTurnTimes = !(fallsBack && hasLongFaults(parts));
+  const usesTurnTimes = !(lacksTurnFaults && hasLongFaults(parts));
   const { timeLimitMs = defaultMs, faultFreeShare = 0 } = usesTurnTimes ? turn : {};
   const limitMs = Math.min(fixed.timeLimitMs, timeLimitMs);
   const intervalMs = logBetween(random, turn.intervalMs ?? DEFAULT_INTERVAL_MS);

@@ -66,8 +66,9 @@ export function drawSoloSchedule(
   );
   if (sequences.length > 0 && random.chance(sequenceChance)) {
     const { family, kind, takesMs } = random.pick(sequences);
-    // A family that cannot be aimed at nodes picks its own victims: one leader after another.
-    if (family.aimed === undefined && hasNoElections === true) return undefined;
+    // A family that cannot be aimed at nodes hits one leader after another, which takes elections.
+    const needsElections = family.aimed === undefined;
+    if (needsElections && hasNoElections === true) return undefined;
     if (takesMs < Infinity) return repeat(family, [kind], INTERVAL_PER_FAULT_DURATION * takesMs);
     // This sequence never ends, so a single fault lasts until the time limit.
     const [firstFault] = repeat(family, [kind], limitMs / EARLY_START_DIVISOR);
@@ -85,18 +86,15 @@ export function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Ran
   const { unweighted, rare } = WEIGHTS.faults;
   const unweightedCount = parts.filter((part) => !hasSearchShare(part)).length;
   // If there are only a few families, as when the user has named them, each should be in many runs.
-  const baseChance =
-    unweightedCount <= unweighted.fewMax
-      ? unweighted.chanceMax
-      : Math.min(unweighted.chanceMax, random.pick(unweighted.meanCounts) / unweightedCount);
+  const areFew = unweightedCount <= unweighted.fewMax;
+  const wantedChance = areFew ? 1 : random.pick(unweighted.meanCounts) / unweightedCount;
+  const baseChance = Math.min(unweighted.chanceMax, wantedChance);
   // A rare family keeps some of the target's claims from being tested, so few runs get any.
   const rareChance = Math.min(rare.chanceEach, rare.chanceSumMax / rareParts.length);
-  return [
-    ...parts.filter(({ family }) =>
-      random.chance(Math.max(baseChance, getFamilyWeights(family).searchShare ?? 0)),
-    ),
-    ...rareParts.filter(() => random.chance(rareChance)),
-  ];
+  const findChance = (family: FaultFamily): number =>
+    Math.max(baseChance, getFamilyWeights(family).searchShare ?? 0);
+  const regular = parts.filter(({ family }) => random.chance(findChance(family)));
+  return [...regular, ...rareParts.filter(() => random.chance(rareChance))];
 }
 
 /** A schedule that mixes these families. Each gets a random subset of its kinds, and its own interval. */

@@ -73,56 +73,77 @@ export function planRound(space: RoundSpace): (Recipe & { readonly workload: str
   return interleave(runsByWorkload);
 }
 
+/** The recipes that all workloads have. */
 function planSharedRecipes(space: RoundSpace): SharedRecipes {
-  const { crashRun, stuckSyncRun, bitFlipRun, upgradeRun, longPartitionRun, longFaultRuns } = ROUND_WEIGHTS;
-  const { parts, nodes, fewestNodes: fewerNodes } = space;
-  const plan = (...runs: (readonly ListedStretch[])[]): Recipe[] =>
-    runs.flatMap((run) => planListed(run, space));
-  const smallCrashes =
-    fewerNodes.length < nodes.length ? plan(crashRun).map((recipe) => ({ ...recipe, fewerNodes })) : [];
-  const fullCrashRun = smallCrashes.length > 0 ? [] : crashRun;
-  const attacks = listAttackParts({ parts: [], ...space.attacks, nodes });
-  if (attacks.length === 0) {
-    // Runs with one long fault take the place of the attacks. But a single node serves nothing during a long fault.
-    const early = plan(fullCrashRun, longPartitionRun, stuckSyncRun, bitFlipRun, upgradeRun);
-    const middle = planRemainingFamilies(parts, early, space);
-    return {
-      early: [...smallCrashes, ...early],
-      long: [],
-      middle,
-      last: nodes.length > 1 ? plan(...longFaultRuns) : [],
-    };
-  }
-  const inSteps = (deck: DeckName): Recipe => planSteps(deck, attacks, filterKinds(parts, suitsSteps));
-  // Bits are flipped in steps, so that all keys are read back after each damage.
-  const bitFlips = plan(bitFlipRun).map(({ stretches: [{ part }] }) => planSteps('damaging', [], [part]));
-  const upgrades = plan(upgradeRun);
-  // The opening deck has tried these faults already, so only the runs with a longer stretch of them are kept.
-  const later = plan(fullCrashRun, stuckSyncRun).filter(({ stretches }) => stretches[0].length !== undefined);
-  const unsuitedToSteps = filterKinds(parts, (family, kind) => !suitsSteps(family, kind));
+  const attacks = listAttackParts({ parts: [], ...space.attacks, nodes: space.nodes });
+  return attacks.length === 0 ? planWithoutSteps(space) : planWithSteps(space, attacks);
+}
+
+/** Runs with one long fault take the place of the attacks, unless there is a single node, which would serve nothing. */
+function planWithoutSteps(space: RoundSpace): SharedRecipes {
+  const { stuckSyncRun, bitFlipRun, upgradeRun, longPartitionRun, longFaultRuns } = ROUND_WEIGHTS;
+  const crashes = planCrashes(space);
+  const others = planListed([longPartitionRun, stuckSyncRun, bitFlipRun, upgradeRun], space);
+  const onAllNodes = [...crashes.onAllNodes, ...others];
   return {
-    early: [inSteps('opening'), ...smallCrashes, ...bitFlips, ...upgrades, inSteps('lagging'), ...later],
+    early: [...crashes.onFewerNodes, ...onAllNodes],
+    long: [],
+    middle: planRemainingFamilies(space.parts, onAllNodes, space),
+    last: space.nodes.length > 1 ? planListed(longFaultRuns, space) : [],
+  };
+}
+
+function planWithSteps(space: RoundSpace, attacks: readonly NemesisPart[]): SharedRecipes {
+  const { stuckSyncRun, bitFlipRun, upgradeRun } = ROUND_WEIGHTS;
+  const inSteps = (deck: DeckName): Recipe => planSteps(deck, attacks, filterKinds(space.parts, suitsSteps));
+  const { onFewerNodes, onAllNodes } = planCrashes(space);
+  // Bits are flipped in steps, so that all keys are read back after each damage.
+  const bitFlips = planListed([bitFlipRun], space).map(({ stretches: [{ part }] }) =>
+    planSteps('damaging', [], [part]),
+  );
+  const upgrades = planListed([upgradeRun], space);
+  // The opening deck has tried these faults already, so only the runs with a longer stretch of them are kept.
+  const hasLongerStretch = ({ stretches: [first] }: Recipe): boolean => first.length !== undefined;
+  const later = [...onAllNodes, ...planListed([stuckSyncRun], space)].filter(hasLongerStretch);
+  const unsuitedToSteps = filterKinds(space.parts, (family, kind) => !suitsSteps(family, kind));
+  return {
+    early: [inSteps('opening'), ...onFewerNodes, ...bitFlips, ...upgrades, inSteps('lagging'), ...later],
     long: [inSteps('long')],
     middle: planRemainingFamilies(unsuitedToSteps, [...upgrades, ...later], space),
     last: [],
   };
 }
 
+/** The run with crashes uses the smallest cluster that the target allows. */
+function planCrashes(space: RoundSpace): Record<'onFewerNodes' | 'onAllNodes', Recipe[]> {
+  const { nodes, fewestNodes: fewerNodes } = space;
+  const recipes = planListed([ROUND_WEIGHTS.crashRun], space);
+  if (fewerNodes.length >= nodes.length) return { onFewerNodes: [], onAllNodes: recipes };
+  return { onFewerNodes: recipes.map((recipe) => ({ ...recipe, fewerNodes })), onAllNodes: [] };
+}
+
 function planSteps(deck: DeckName, attacks: readonly NemesisPart[], parts: readonly NemesisPart[]): Recipe {
   return { stretches: parts.map((part) => ({ part })), inSteps: { deck, attacks, parts } };
 }
 
-function planListed(listed: readonly ListedStretch[], space: RoundSpace): Recipe[] {
-  const stretches = listed.flatMap(({ family, kind, length, isLong }): Stretch[] => {
-    const part = findParts([family], space).at(0);
-    if (part === undefined) return [];
-    if (kind === undefined) return [{ part }];
-    if (!part.kinds.includes(splitKind(kind).kind)) return [];
-    const kinds = [space.hasLeader ? kind : kind.replace('leader', 'one')];
-    // A single node serves nothing during a fault, so its stretches keep the short default length.
-    return [{ part: { ...part, kinds }, isLong, length: space.nodes.length > 1 ? length : undefined }];
-  });
-  return stretches.length === 0 ? [] : [{ stretches }];
+/** A recipe for each listed run, with only the stretches that the search allows. Runs without any are left out. */
+function planListed(runs: readonly (readonly ListedStretch[])[], space: RoundSpace): Recipe[] {
+  return runs
+    .map((run) => ({ stretches: run.flatMap((listed) => planStretch(listed, space) ?? []) }))
+    .filter(({ stretches }) => stretches.length > 0);
+}
+
+function planStretch(
+  { family, kind, length, isLong }: ListedStretch,
+  space: RoundSpace,
+): Stretch | undefined {
+  const part = findParts([family], space).at(0);
+  if (part === undefined) return undefined;
+  if (kind === undefined) return { part };
+  if (!part.kinds.includes(splitKind(kind).kind)) return undefined;
+  const kinds = [space.hasLeader ? kind : kind.replace('leader', 'one')];
+  // A single node serves nothing during a fault, so its stretches keep the short default length.
+  return { part: { ...part, kinds }, isLong, length: space.nodes.length > 1 ? length : undefined };
 }
 
 function planRareFamily(part: NemesisPart, space: RoundSpace): Recipe {

@@ -98,10 +98,8 @@ function layOutStretches(
   const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, totalLength * limitMs)));
   const findStart = (index: number): number =>
     ((margin.before + sum(lengths.slice(0, index))) * timeLimitMs) / totalLength;
-  return {
-    spans: lengths.map((_, index) => ({ start: findStart(index), end: findStart(index + 1) })),
-    timeLimitMs,
-  };
+  const spans = lengths.map((_, index) => ({ start: findStart(index), end: findStart(index + 1) }));
+  return { spans, timeLimitMs };
 }
 
 function planSingleFault(

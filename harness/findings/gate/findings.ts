@@ -15,6 +15,8 @@ import { type Finding, isNamed, isSameFinding } from '../finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../key.ts';
 
 export type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
+type KnownFailure = Header['known'][number];
+type RunFacts = Pick<RunLine, 'entry' | 'faultKinds' | 'findings'>;
 
 export interface FailedRuns extends Pick<GateFinding, 'failure' | 'status' | 'blocks' | 'note'> {
   readonly entry: number;
@@ -32,6 +34,7 @@ export function leadOf(
   const { entry, failures = [] } = run;
   const { kind, caughtBy } = rules.entries[entry];
   const [first = 'no problem named'] = failures;
+  // An entry of this kind tests a variant with a deliberate bug, which the checker `caughtBy` must catch.
   if (kind === 'caught') {
     const catching = failures.find((failure) => isExpected(readFinding(run, failure), caughtBy, run));
     // A variant that fails in another way may be broken by accident, and so proves nothing about its checker.
@@ -61,14 +64,12 @@ function isExpected(finding: Finding, caughtBy: string | undefined, { faultKinds
   return check === caughtBy || isNamed(finding, caughtBy, faultKinds);
 }
 
-type RunFacts = Pick<RunLine, 'entry' | 'faultKinds' | 'findings'>;
-
-function findExcuse(rules: Rules, run: RunFacts, failure: string): Header['known'][number] | undefined {
+function findExcuse(rules: Rules, run: RunFacts, failure: string): KnownFailure | undefined {
   const finding = readFinding(run, failure);
   return isKept(rules.entries[run.entry], finding) ? undefined : findKnown(rules, run, finding);
 }
 
-function findKnown({ known }: Rules, run: RunFacts, finding: Finding): Header['known'][number] | undefined {
+function findKnown({ known }: Rules, run: RunFacts, finding: Finding): KnownFailure | undefined {
   return known.find(
     ({ entries, failures }) =>
       entries.includes(run.entry) && failures.some((name) => isNamed(finding, name, run.faultKinds)),
@@ -77,6 +78,7 @@ function findKnown({ known }: Rules, run: RunFacts, finding: Finding): Header['k
 
 /** Whether this may be the failure that a regression guards against, which no known failure can excuse. */
 export function isKept({ kind, kept }: JournalEntry, { key }: Finding): boolean {
+  // The regression may have stored its failure with fewer details.
   const keys = [key, withoutPlace(key), { check: key.check }];
   return kind === 'regression' && (kept === undefined || keys.map(formatFailure).includes(kept.failure));
 }
@@ -85,10 +87,8 @@ export function isKept({ kind, kept }: JournalEntry, { key }: Finding): boolean 
 function withoutAmbiguousNames(rules: Rules, runs: readonly RunLine[]): Rules {
   const known = rules.known.map((knownFailure) => {
     const coveredRuns = runs.filter(({ entry }) => knownFailure.entries.includes(entry));
-    return {
-      ...knownFailure,
-      failures: knownFailure.failures.filter((name) => !isAmbiguous(name, coveredRuns)),
-    };
+    const failures = knownFailure.failures.filter((name) => !isAmbiguous(name, coveredRuns));
+    return { ...knownFailure, failures };
   });
   return { ...rules, known };
 }
@@ -146,12 +146,8 @@ export function groupFailures(
     const groupBaseLines = baseLines
       .filter((line) => line.entry === entry && line.failure === failure)
       .filter(({ seed }) => seed === undefined || groupRuns.some((groupRun) => groupRun.seed === seed));
-    return {
-      ...group,
-      blocks: true,
-      note: explainUnexcused(givenRules, run, readFinding(run, failure)),
-      ...compareWithBase(rules, group, groupBaseLines),
-    };
+    const note = explainUnexcused(givenRules, run, readFinding(run, failure));
+    return { ...group, blocks: true, note, ...compareWithBase(rules, group, groupBaseLines) };
   });
 }
 
@@ -167,7 +163,7 @@ function compareWithBase(
   if (tried === 0)
     return whyNoExcuse === undefined ? {} : { note: `Not rerun on the base commit: ${whyNoExcuse}.` };
   const share = `${same} of ${plural(tried, 'run')} repeated on the base commit failed in the same way`;
-  if (2 * same < tried) return { status: 'new', note: `New: ${share}.` };
+  if (same < tried / 2) return { status: 'new', note: `New: ${share}.` };
 
   const seen = lines.flatMap((line) => line.seen).map((name) => parseName(name));
   const isNew = (run: RunPart, failure: string): boolean =>
@@ -179,11 +175,8 @@ function compareWithBase(
 
   const whyBlocking = rules.oldFailures === 'block' ? "oldFailures is not 'report'" : whyNoExcuse;
   if (whyBlocking === undefined) return { status: 'old', blocks: false, note: `Old: ${share}.` };
-  return {
-    status: 'old',
-    blocks: true,
-    note: `Old: ${share}. It still fails the suite, because ${whyBlocking}.`,
-  };
+  const note = `Old: ${share}. It still fails the suite, because ${whyBlocking}.`;
+  return { status: 'old', blocks: true, note };
 }
 
 export function applyShares(group: FailedRuns, allShares: readonly JudgedShare[]): FailedRuns {

@@ -25,7 +25,7 @@ export interface ListedFinding {
 interface Candidate extends Finding, ListedFinding {
   readonly target: string;
   /** Present for a symptom of a search that keeps going. */
-  readonly line: FindingLine | undefined;
+  readonly symptom: FindingLine | undefined;
 }
 
 interface CauseGroup {
@@ -48,6 +48,7 @@ export function listGateFindings(
 ): ListedFinding[] {
   const kept = new Map(lines.filter((line) => line.line === 'kept').map((line) => [identifyRun(line), line]));
   const findStored: FindStored = (run) => {
+    // A symptom's own line describes its one stored run. Any other stored run has a line of the kind `kept`.
     if (run.finding === undefined) return kept.get(identifyRun(run));
     return run.finding.seed === run.seed ? run.finding : undefined;
   };
@@ -66,14 +67,17 @@ export function listGateFindings(
   );
   const causeGroups = [...linkable.values()].flatMap((findings): CauseGroup[] => [
     ...groupTriaged(findings, countRuns(findings[0])),
-    ...groupByCause(findings.filter(({ line }) => line === undefined)).map((members) => ({ members })),
+    ...groupByCause(findings.filter(({ symptom }) => !symptom)).map((members) => ({ members })),
   ]);
-  const rank = ({ shown: { blocks, status } }: ListedFinding): number =>
-    (blocks ? 0 : STATUS_ORDER.length) + STATUS_ORDER.indexOf(status);
   return causeGroups
     .sort((a, b) => candidates.indexOf(a.members[0]) - candidates.indexOf(b.members[0]))
     .flatMap(linkFollowers)
-    .sort((a, b) => rank(a) - rank(b));
+    .sort((a, b) => compareUrgency(a.shown, b.shown));
+}
+
+function compareUrgency(a: GateFinding, b: GateFinding): number {
+  if (a.blocks !== b.blocks) return a.blocks ? -1 : 1;
+  return STATUS_ORDER.indexOf(a.status) - STATUS_ORDER.indexOf(b.status);
 }
 
 /** Joins the groups of several entries that have the same failure. The run with the smallest repro is the example. */
@@ -83,6 +87,7 @@ function joinEntries(
   findStored: FindStored,
   store: string,
 ): Candidate {
+  // The lowest rank wins. The replay of a regression comes before all other runs, if it has a report.
   const rankExample = (run: RunPart): number => {
     const { shrunk, hasReport = false } = findStored(run) ?? {};
     const isRegressionReplay = run.seed === entries[run.entry].kept?.seed;
@@ -110,13 +115,8 @@ function joinEntries(
     ...describeExample(entry, example, findStored(example), store),
   };
   const wholeRuns = runs.map((run) => run.whole ?? run);
-  return {
-    ...readFinding(example, failure),
-    target: entry.target,
-    shown,
-    runs: wholeRuns,
-    line: example.finding,
-  };
+  const { target } = entry;
+  return { ...readFinding(example, failure), target, shown, runs: wholeRuns, symptom: example.finding };
 }
 
 function describeSymptom(line: FindingLine): Pick<GateFinding, 'name' | 'faults'> {
@@ -126,6 +126,7 @@ function describeSymptom(line: FindingLine): Pick<GateFinding, 'name' | 'faults'
 
 /** A finding can span many entries, so each known failure is described only for the entry where it is worst. */
 function describeShares(groups: readonly FailedRuns[]): string[] {
+  // A share that blocks is worse than any that does not, because `failed / runs` is at most 1.
   const severity = ({ blocks, failed, runs }: JudgedShare): number => Number(blocks) + failed / runs;
   const worstFirst = groups.flatMap(({ shares = [] }) => shares).sort((a, b) => severity(b) - severity(a));
   return [...Map.groupBy(worstFirst, ({ known }) => known).values()].map(([{ words }]) => words);
@@ -138,10 +139,10 @@ function identifyRun({ entry, seed }: RunLine | KeptLine): string {
 /** Groups the symptoms of searches that keep going, by the same evidence as a single search does. */
 function groupTriaged(findings: readonly Candidate[], runCount: number): CauseGroup[] {
   const symptoms = findings.flatMap((candidate) => {
-    const { key, line, runs } = candidate;
-    if (line === undefined) return [];
-    const triggers = findTriggersForName(line);
-    return { ...line, key: { ...key, triggers }, runs: runs.length, seeds: runs.map(identifyRun), candidate };
+    const { symptom, runs } = candidate;
+    if (symptom === undefined) return [];
+    const key = { ...candidate.key, triggers: findTriggersForName(symptom) };
+    return { ...symptom, key, runs: runs.length, seeds: runs.map(identifyRun), candidate };
   });
   return groupSymptoms(symptoms, runCount).map(({ members, similar }) => ({
     members: members.map(({ symptom }) => symptom.candidate),
@@ -153,11 +154,9 @@ function groupTriaged(findings: readonly Candidate[], runCount: number): CauseGr
 function linkFollowers({ members, mayBeOneWith = [] }: CauseGroup): ListedFinding[] {
   const [first, ...others] = members;
   const runs = [...new Set(members.flatMap((member) => member.runs))];
-  const followers = others.map(({ shown: { failure, name, sentence } }) => ({
-    failure,
-    ...defined({ name }),
-    sentence,
-  }));
+  const followers = others
+    .map((other) => other.shown)
+    .map(({ failure, name, sentence }) => ({ failure, ...defined({ name }), sentence }));
   const shown = {
     ...first.shown,
     runs: runs.length,
@@ -166,10 +165,8 @@ function linkFollowers({ members, mayBeOneWith = [] }: CauseGroup): ListedFindin
     ...(mayBeOneWith.length > 0 && { mayBeOneWith }),
   };
   const shownUnder = shown.failure;
-  return [
-    { shown, runs },
-    ...others.map((other) => ({ runs: other.runs, shown: { ...other.shown, shownUnder } })),
-  ];
+  const linked = others.map((other) => ({ runs: other.runs, shown: { ...other.shown, shownUnder } }));
+  return [{ shown, runs }, ...linked];
 }
 
 function describeExample(

@@ -135,15 +135,8 @@ export class FailureRecord {
     const { needs, isProved } = cause ?? { needs: listCommonFaults(runs), isProved: false };
     // The runs are in the order in which they first showed the failure.
     const [{ afterMs }] = runs;
-    return {
-      key: parseName(this.name),
-      needs,
-      isProved,
-      witness,
-      runs: seeds.size,
-      seeds: [...seeds],
-      afterMs,
-    };
+    const key = parseName(this.name);
+    return { key, needs, isProved, witness, runs: seeds.size, seeds: [...seeds], afterMs };
   }
 }
 

@@ -140,8 +140,6 @@ function splitEvenly<T>(items: readonly T[], groupsMax: number): T[][] {
 }
 
 function listReseeded(scenario: Scenario, count: number): Scenario[] {
-  return Array.from({ length: count }, (_, index) => ({
-    ...scenario,
-    seed: `${scenario.seed}-${index + 1}`,
-  }));
+  const seeds = Array.from({ length: count }, (_, index) => `${scenario.seed}-${index + 1}`);
+  return seeds.map((seed) => ({ ...scenario, seed }));
 }

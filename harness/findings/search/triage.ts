@@ -35,7 +35,7 @@ const MS_PER_SECOND = 1000;
 /** The limit on reruns: a share of the budget, or without a budget a number for each run, but at least `min`. */
 const RERUNS = { budgetShare: 1 / 3, perRun: 1 / 2, min: 40 };
 /** Reruns that uncover hidden failures stop after their share, or after `fruitlessMax` that find nothing. */
-const UNCOVERING = { budgetShare: 1 / 10, fruitlessMax: 20 };
+const UNCOVERING = { budgetShare: 1 / 10, fruitlessMax: 20, queueMax: 20 };
 
 export class Triage {
   readonly #options: TriageOptions;
@@ -73,11 +73,8 @@ export class Triage {
 
   add(scenario: Scenario, outcome: Outcome): void {
     this.#runCount++;
-    const newFailures = this.#recordFailures(scenario, outcome, {
-      seed: scenario.seed,
-      after: this.#runCount,
-    });
-    this.#planUncovering(newFailures);
+    const origin = { seed: scenario.seed, after: this.#runCount };
+    this.#planUncovering(this.#recordFailures(scenario, outcome, origin));
   }
 
   /**
@@ -107,11 +104,12 @@ export class Triage {
 
   /** Queues a rerun in which the new failures of one run count as known, so that the run goes on past them. */
   #planUncovering(witnessesByName: ReadonlyMap<string, Witness>): void {
+    // All these witnesses are of the same run, so any of them will do.
     const witness = witnessesByName.values().next().value;
     if (witness === undefined || witness.hasCrashedOrTimedOut || this.#isReal) return;
     const { scenario, seed, after } = witness;
     const known = [...(scenario.known ?? []), ...witnessesByName.keys()];
-    if (this.#runsToUncover.length < UNCOVERING.fruitlessMax)
+    if (this.#runsToUncover.length < UNCOVERING.queueMax)
       this.#runsToUncover.push({ scenario: { ...scenario, known }, seed, after });
   }
 
@@ -127,7 +125,8 @@ export class Triage {
     if (outcome === undefined) return false;
     const nameCount = this.#recordsByName.size;
     this.#planUncovering(this.#recordFailures(run.scenario, outcome, run));
-    this.#fruitlessCount = this.#recordsByName.size > nameCount ? 0 : this.#fruitlessCount + 1;
+    const hasFoundNewName = this.#recordsByName.size > nameCount;
+    this.#fruitlessCount = hasFoundNewName ? 0 : this.#fruitlessCount + 1;
     return true;
   }
 

@@ -33,11 +33,9 @@ type SymptomWithExample = Symptom & Pick<SearchSymptom, 'example'>;
 export async function followUpFindings(triage: Triage, context: FindingsContext): Promise<SearchFinding[]> {
   const { symptoms, runCount } = triage;
   const stored = await storeSymptoms(symptoms, runCount, context);
+  // What is known about each symptom so far. Following a symptom up replaces its value.
   const followed = new Map<TriagedSymptom, SymptomWithExample>(
-    symptoms.map((symptom) => {
-      const { witness: _witness, ...fields } = symptom;
-      return [symptom, fields];
-    }),
+    symptoms.map((symptom) => [symptom, withoutWitness(symptom)]),
   );
   const waiting = new Map(stored);
   let leftMs = context.shrinking?.allMs ?? 0;
@@ -53,6 +51,11 @@ export async function followUpFindings(triage: Triage, context: FindingsContext)
     followed.set(symptom, describeFollowed(symptom, failure, context));
   }
   return groupSymptoms(joinSymptoms([...followed.values()]), runCount).map(describeFinding);
+}
+
+/** A witness holds a whole scenario, which a finding does not report. */
+function withoutWitness({ witness: _witness, ...symptom }: TriagedSymptom): Symptom {
+  return symptom;
 }
 
 /**
@@ -83,16 +86,15 @@ function describeFollowed(
   failure: StoredFailure & FollowedUp,
   context: FindingsContext,
 ): SymptomWithExample {
-  const { witness, ...fields } = symptom;
   const { record, shrunk } = failure;
   const example = {
     ...summarizeFailure(failure, context.runtime),
-    seed: witness.seed,
-    after: witness.after,
+    seed: symptom.witness.seed,
+    after: symptom.witness.after,
     names: record && symptomsOf(record.results)?.names,
   };
   return {
-    ...fields,
+    ...withoutWitness(symptom),
     ...correctNeeds(symptom, shrunk, context),
     codeLine: example.place && `${example.place.file}:${example.place.line}`,
     smallest: shrunk && describeSmallest(shrunk, context),
@@ -133,6 +135,7 @@ function correctNeeds(
   shrunk: ShrunkFailure | undefined,
   { testbed, runtime }: FindingsContext,
 ): Partial<TriagedSymptom> {
+  // A shrunk run that another failure decides says nothing about this symptom.
   if (shrunk?.outcome.symptoms?.names[0] !== formatFailure(symptom.key)) return {};
   if (hasNoFaultAtAll(shrunk.scenario)) return { needs: [], triggers: undefined, isProved: true };
   const remainingFaults = listSuspectedFaults(listPlannedKinds(shrunk.scenario), testbed.families);

@@ -46,7 +46,7 @@ type Role = (typeof ROLES)[number];
 
 interface Group {
   readonly node: NodeId;
-  idle: number;
+  idleCount: number;
   respondedNs: number;
   readonly failuresInARow: Record<Role, number>;
 }
@@ -86,7 +86,7 @@ export class BurstLoad implements Load {
     this.#pool = new KeyPool(this.#keys, createRandom(settings.seed).fork('keys'));
     this.#groups = nodes.map((node) => ({
       node,
-      idle: clientsPerNode,
+      idleCount: clientsPerNode,
       respondedNs: 0,
       failuresInARow: { read: 0, update: 0 },
     }));
@@ -148,7 +148,7 @@ export class BurstLoad implements Load {
   /** The loop of one reader or writer. While a node is failing, only its first team keeps trying. */
   async #runClient(group: Group, role: Role, { isFirstTeam }: { isFirstTeam: boolean }): Promise<void> {
     while (!this.#stopped.aborted) {
-      const isResting = group.idle === 0 || (isFailing(group, role) && !isFirstTeam);
+      const isResting = group.idleCount === 0 || (isFailing(group, role) && !isFirstTeam);
       const completion = isResting ? undefined : await this.#performNext(group, role);
       const gapMs = completion === undefined ? RELAXED_GAP_MS : this.#chooseGapMs(group, role);
       if (gapMs > 0) await this.#run.time.sleep(gapMs, this.#wake);
@@ -198,7 +198,8 @@ export class BurstLoad implements Load {
   }
 
   #readLatestKeys(group: Group): void {
-    for (let left = group.idle; left > 0; left--) this.#run.spawn(this.#read(group, this.#pool.pickLatest()));
+    for (let left = group.idleCount; left > 0; left--)
+      this.#run.spawn(this.#read(group, this.#pool.pickLatest()));
   }
 
   async #read(group: Group, key: Key): Promise<Operation | undefined> {
@@ -214,12 +215,11 @@ export class BurstLoad implements Load {
     return completion;
   }
 
-  /** Updates the key, or reads it instead if an update could hide a loss. */
+  /** Updates the key, if possible by no `avoided` function. Reads it instead if an update could hide a loss. */
   async #updateOrVerify(group: Group, key: Key, avoided: readonly string[]): Promise<Operation | undefined> {
     if (this.#pool.needsRead(key)) return this.#read(group, key);
-    const completion = await this.#perform(group, 'update', () =>
-      this.#keys.update(group.node, key, avoided),
-    );
+    const send = (): Promise<Operation | undefined> => this.#keys.update(group.node, key, avoided);
+    const completion = await this.#perform(group, 'update', send);
     if (completion?.type === 'ok') this.#pool.noteAcknowledged(key);
     return completion;
   }
@@ -229,10 +229,10 @@ export class BurstLoad implements Load {
     role: Role,
     send: () => Promise<Operation | undefined>,
   ): Promise<Operation | undefined> {
-    if (group.idle === 0) return undefined;
-    group.idle--;
+    if (group.idleCount === 0) return undefined;
+    group.idleCount--;
     const completion = await send();
-    group.idle++;
+    group.idleCount++;
     if (completion === undefined) return undefined;
     group.respondedNs = completion.time;
     if (completion.type === 'ok') group.failuresInARow[role] = 0;

@@ -1,6 +1,9 @@
 /**
  * Implements the conditions that the script of a run in steps waits for. It chooses each step's victim, and heals the
  * faults when the system cannot serve without the victims. It knows no protocol, and need not be told which node leads.
+ *
+ * In simulated time, a wait ends when a node acknowledges an update (`pacing.takeover` is `update`). On real nodes, it
+ * ends with a whole `failover`.
  */
 import { createRandom } from '../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../base/time.ts';
@@ -37,9 +40,10 @@ export class Steps {
   readonly #load: Load;
   readonly #holds: Holds;
   readonly #clock: ScriptClock;
+  /** Follows `clock.ended`, for the calls that need a real AbortSignal. */
   readonly #ended = new AbortController();
-  /** All nodes, in the order in which they should be attacked: the node that has been spared longest comes first. */
-  #order: readonly NodeId[];
+  /** The node that has been spared longest comes first. */
+  #attackOrder: readonly NodeId[];
   /** The victims of the latest step, while they are away. */
   #away: readonly NodeId[] = [];
   /** The node that has acknowledged the update of the latest wait. */
@@ -50,7 +54,7 @@ export class Steps {
   #firstAsked: NodeId | undefined;
   #stepsTaken = 0;
   #missesInARow = 0;
-  #servedNs = 0;
+  #lastServedNs = 0;
   #wereNodesReady = true;
 
   constructor(run: LiveRun, load: Load, holds: Holds, clock: ScriptClock) {
@@ -58,14 +62,14 @@ export class Steps {
     this.#load = load;
     this.#holds = holds;
     this.#clock = clock;
-    this.#order = createRandom(run.request.plan.steps?.seed ?? 0).shuffle(run.cluster.nodes);
-    this.victim = this.#order[0];
+    this.#attackOrder = createRandom(run.request.plan.steps?.seed ?? 0).shuffle(run.cluster.nodes);
+    this.victim = this.#attackOrder[0];
     clock.ended.addEventListener('abort', () => this.#ended.abort());
   }
 
   /** The victim, and then the other nodes, beginning with the node that was away last. */
   get lineup(): NodeId[] {
-    return [this.victim, ...this.#order.filter((node) => node !== this.victim).reverse()];
+    return [this.victim, ...this.#attackOrder.filter((node) => node !== this.victim).reverse()];
   }
 
   awaitCondition(condition: StepCondition): Promise<void> {
@@ -86,7 +90,7 @@ export class Steps {
   }
 
   async #beginStep({ seed, isRequired, needsAllNodes, updateLeadMs, rejoin }: Turn): Promise<void> {
-    if (!this.#mayBeginStep(isRequired)) this.#clock.ended.ring();
+    if (!this.#mayBeginStep({ isRequired })) this.#clock.ended.ring();
     if (this.#clock.ended.aborted) return;
     this.#stepsTaken++;
     if (this.#away.length > 0 && (needsAllNodes || this.#mustRejoinFirst)) {
@@ -113,15 +117,17 @@ export class Steps {
   }
 
   /** The steps go on past the time limit until the required ones are taken, and a failover has been tested. */
-  #mayBeginStep(isRequired: boolean): boolean {
+  #mayBeginStep({ isRequired }: Pick<Turn, 'isRequired'>): boolean {
     const { time, request, pacing, nemesis, cluster } = this.#run;
     const taken = this.#stepsTaken;
     if (taken === request.plan.steps?.stepsMax || request.hasTimeForStep?.(taken) === false) return false;
-    if (time.now() <= (request.plan.timeLimitMs + pacing.extraMs) * NANOS_PER_MS) return true;
+    const hasTimeLeft = time.now() <= (request.plan.timeLimitMs + pacing.extraMs) * NANOS_PER_MS;
+    if (hasTimeLeft) return true;
     // If the nodes did not become ready in time, each further step would wait just as long.
     if (isRequired && this.#wereNodesReady) return true;
-    const testsFailover =
-      pacing.takeover === 'failover' && request.schedule.some(({ keepsLength }) => !keepsLength);
+    // A fault without a fixed length is an attack: it lasts until another node has taken over.
+    const plansAttack = request.schedule.some(({ keepsLength }) => !keepsLength);
+    const testsFailover = pacing.takeover === 'failover' && plansAttack;
     return testsFailover && !hasAttackedLeader(nemesis.records, cluster.nodes);
   }
 
@@ -142,8 +148,8 @@ export class Steps {
     const leading = leaders.listLeading().filter((node) => !this.#away.includes(node));
     const candidates = leaders.hasManyLeaders ? leading : leading.slice(0, 1);
     const servingLeader = leading.find((node) => node === this.#servingNode);
-    const leader = servingLeader ?? this.#order.find((node) => candidates.includes(node));
-    return this.#busyNode ?? leader ?? this.#servingNode ?? this.#order[0];
+    const leader = servingLeader ?? this.#attackOrder.find((node) => candidates.includes(node));
+    return this.#busyNode ?? leader ?? this.#servingNode ?? this.#attackOrder[0];
   }
 
   /** Waits until the nodes that the step's faults have spared serve. After a miss, it may heal the faults early. */
@@ -158,9 +164,11 @@ export class Steps {
     const { isReached, limitMs, waitedMs, successor } = await this.#awaitService(request, seed, syncsMax);
     // The successor goes to the end of the order too, because its only replica may be the victim, which is behind.
     const attackedLast = successor === undefined ? victims : [...victims, successor];
-    this.#order = [...this.#order.filter((node) => !attackedLast.includes(node)), ...attackedLast];
+    const spared = this.#attackOrder.filter((node) => !attackedLast.includes(node));
+    this.#attackOrder = [...spared, ...attackedLast];
 
     const hasTimedOut = !isReached && waitedMs >= limitMs;
+    // `Holds` keeps these statistics itself, except in a wait for an update.
     if (pacing.takeover === 'update') {
       if (hasTimedOut) failovers.addMiss(limitMs);
       if (isReached && victims.length > 0) failovers.survivals++;
@@ -169,7 +177,7 @@ export class Steps {
     if (isReached || this.#clock.ended.aborted) return;
     const needsAllNodes = failovers.misses > MISSES_PER_SURVIVAL_MAX.toHealAfterMiss * failovers.survivals;
     if (hasTimedOut && needsAllNodes && this.#missesInARow < pacing.missesMax) {
-      // Other faults go on, such as maintenance that the next step should interrupt.
+      // Bring the victims back. Other faults go on, such as maintenance that the next step should interrupt.
       await faults.healAll((record) => takesNodesAway(record) || record.effect?.links !== undefined);
       this.#away = [];
       const secondWait = await this.#awaitService({ victims: [], limitMs }, `${seed}/again`);
@@ -183,13 +191,13 @@ export class Steps {
     if (this.#missesInARow === 0) return false;
     const { pacing, time } = this.#run;
     const limitNs = UNSERVED_FAILOVERS_MAX * this.#holds.failovers.usualMs * NANOS_PER_MS;
-    return this.#missesInARow >= pacing.missesMax || time.now() - this.#servedNs >= limitNs;
+    return this.#missesInARow >= pacing.missesMax || time.now() - this.#lastServedNs >= limitNs;
   }
 
   #listVictims(ids: readonly number[]): NodeId[] {
     const { faults, ledger, cluster, pacing } = this.#run;
     const records = ids.flatMap((id) => faults.active.get(id)?.logged?.record ?? []);
-    // A slow node may go on serving, but only a takeover by another node is a failover.
+    // A node that is only slow may go on acknowledging updates, so a wait for an update does not count it as a victim.
     const counted = records.filter((record) =>
       pacing.takeover === 'update' ? takesNodesAway(record) : record.effect?.links === undefined,
     );
@@ -211,15 +219,10 @@ export class Steps {
     const ended = new Bell();
     using watch = watchFailover(this.#run, this.#load, { victims: request.victims, syncsMax, random, ended });
     const event = pacing.takeover;
-    const outcome = await this.#holds.hold({
-      ...request,
-      event,
-      firstAsked: this.#firstAsked,
-      random,
-      ended,
-    });
+    const firstAsked = this.#firstAsked;
+    const outcome = await this.#holds.hold({ ...request, event, firstAsked, random, ended });
     this.#missesInARow = outcome.isReached ? 0 : this.#missesInARow + 1;
-    if (outcome.isReached) this.#servedNs = time.now();
+    if (outcome.isReached) this.#lastServedNs = time.now();
     this.#busyNode = undefined;
     // Only an update shows which node has the role that the next step should attack.
     if (event !== 'update') return outcome;
@@ -250,7 +253,8 @@ export class Steps {
     if (pacing.readyLimitMs === 0) return;
     const limit = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(pacing.readyLimitMs)]);
     // An error means that the runtime has failed. It is ignored here, because the next fault's probes report it.
-    this.#wereNodesReady = (await cluster.awaitReady?.(limit).catch(() => undefined)) === undefined;
+    const whyNotReady = await cluster.awaitReady?.(limit).catch(() => undefined);
+    this.#wereNodesReady = whyNotReady === undefined;
   }
 
   /** Lets the clients work until the next step. After a miss, no node serves, so the next step follows at once. */

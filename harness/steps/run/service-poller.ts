@@ -46,8 +46,8 @@ export class ServicePoller {
   readonly #run: LiveRun;
   readonly #keys: Keys;
   readonly #newKeyShare: number;
-  readonly #polled = new Set<{ readonly node: NodeId; readonly key: Key }>();
-  #latest: { readonly wait: ServiceWait; readonly candidates: readonly Candidate[] } | undefined;
+  readonly #openUpdates = new Set<{ readonly node: NodeId; readonly key: Key }>();
+  #currentWait: { readonly wait: ServiceWait; readonly candidates: readonly Candidate[] } | undefined;
 
   constructor(run: LiveRun, keys: Keys, newKeyShare: number) {
     this.#run = run;
@@ -56,10 +56,9 @@ export class ServicePoller {
   }
 
   isPoll(invoke: Operation): boolean {
+    if (isRead(invoke)) return false;
     const isOnKey = ({ operations }: Key): boolean => equal(operations.key ?? null, invoke.key ?? null);
-    return (
-      !isRead(invoke) && this.#polled.values().some(({ node, key }) => node === invoke.node && isOnKey(key))
-    );
+    return this.#openUpdates.values().some(({ node, key }) => node === invoke.node && isOnKey(key));
   }
 
   begin(wait: ServiceWait): void {
@@ -69,19 +68,18 @@ export class ServicePoller {
       .toSorted((a, b) => Number(b === firstAsked) - Number(a === firstAsked))
       .map((node): Candidate => ({ node, hasResponded: false, polls: 0, syncPolls: 0 }));
     this.#keys.forgetReads(victims, REREAD_KEYS);
-    this.#latest = { wait, candidates };
+    this.#currentWait = { wait, candidates };
     this.#run.spawn(this.#pollInTurn(wait, candidates));
   }
 
   /** A node that syncs a file may be taking over, so it gets an extra poll. */
   noteSync(node: NodeId): void {
-    if (this.#latest === undefined) return;
-    const { wait, candidates } = this.#latest;
+    if (this.#currentWait === undefined) return;
+    const { wait, candidates } = this.#currentWait;
     const candidate = candidates.find((spared) => spared.node === node);
     // The update of an open poll causes syncs too, and those do not mean that the node is taking over.
-    const isUpdateOpen = candidates.some(
-      ({ hasResponded, openPollNs }) => hasResponded && openPollNs !== undefined,
-    );
+    const responsive = candidates.filter(({ hasResponded }) => hasResponded);
+    const isUpdateOpen = responsive.some(({ openPollNs }) => openPollNs !== undefined);
     const { max, delayMs } = this.#run.pacing.syncPolls;
     if (candidate === undefined || isUpdateOpen || candidate.syncPolls >= max) return;
     candidate.syncPolls++;
@@ -94,8 +92,8 @@ export class ServicePoller {
     const { pollsPerFailover } = this.#run.pacing;
     for (let polls = 0; !ended.aborted && candidates.length > 0; polls++) {
       this.#run.spawn(this.#poll(candidates[polls % candidates.length], wait));
-      const gapMs =
-        (failoverMs / pollsPerFailover) * Math.max(1, polls / (QUICK_FAILOVERS * pollsPerFailover));
+      const slowdown = Math.max(1, polls / (QUICK_FAILOVERS * pollsPerFailover));
+      const gapMs = (failoverMs / pollsPerFailover) * slowdown;
       await this.#run.time.sleep(random.between(POLL_JITTER.low, POLL_JITTER.high) * gapMs, ended);
     }
   }
@@ -108,11 +106,13 @@ export class ServicePoller {
     const isBlindUpdate = candidate.polls % BLIND_UPDATE_EVERY === 0;
     if (!candidate.hasResponded && !isBlindUpdate) {
       const completion = await this.#keys.read(node, this.#keys.pickRecent(wait.random));
-      if (completion?.type === 'ok') this.#onFirstResponse(candidate, wait);
+      if (completion?.type === 'ok') this.#readOldKeysOnce(candidate, wait);
     }
-    const isServing = (candidate.hasResponded || isBlindUpdate) && (await this.#tryUpdate(node, wait));
-    // If a blind update has ended the wait, the node has not had its reads of old keys yet.
-    if (isServing) this.#onFirstResponse(candidate, wait);
+    if (candidate.hasResponded || isBlindUpdate) {
+      const isServing = await this.#tryUpdate(node, wait);
+      // If a blind update has ended the wait, the node has not had its reads of old keys yet.
+      if (isServing) this.#readOldKeysOnce(candidate, wait);
+    }
     candidate.openPollNs = undefined;
   }
 
@@ -122,7 +122,7 @@ export class ServicePoller {
   }
 
   /** Reads the latest keys that the node has not returned since their update, and one older such key at random. */
-  #onFirstResponse(candidate: Candidate, { random }: ServiceWait): void {
+  #readOldKeysOnce(candidate: Candidate, { random }: ServiceWait): void {
     if (candidate.hasResponded) return;
     candidate.hasResponded = true;
     const older = this.#keys.updated.filter(({ readAt }) => !readAt.has(candidate.node));
@@ -136,9 +136,9 @@ export class ServicePoller {
     if (wait.ended.aborted) return false;
     const key = this.#keys.pickToUpdate(node, this.#newKeyShare, wait.random);
     const poll = { node, key };
-    this.#polled.add(poll);
+    this.#openUpdates.add(poll);
     const completion = await this.#keys.update(node, key, this.#run.service.mayFail);
-    this.#polled.delete(poll);
+    this.#openUpdates.delete(poll);
     if (completion?.type !== 'ok') return false;
     // A client may have followed a redirect.
     const servingNode = completion.node ?? node;

@@ -49,8 +49,8 @@ export class SparseLoad implements Load {
   readonly #settings: StepSettings;
   readonly #keys: Keys;
   readonly #poller: ServicePoller;
-  /** The key that each concurrent writer of a series of writes is updating, by the writer's number. */
-  readonly #slots = new Map<number, Key>();
+  /** In a *series of writes* (`addData`), concurrent writers add data until a node does something like a snapshot. */
+  readonly #keysByWriter = new Map<number, Key>();
   #dataKeys: readonly Key[] = [];
 
   constructor(
@@ -66,8 +66,9 @@ export class SparseLoad implements Load {
     this.#poller = new ServicePoller(run, this.#keys, settings.newKeyShare);
     run.faults.listeners.add({
       onInjected: ({ logged: { record } }) => {
-        // After a crash, a node gets its data from a snapshot and a log, which may not fit together.
-        if (record.effect?.stops !== true || record.effect.by === 'pause') return;
+        // A crashed node rebuilds its data from a snapshot and a log, which may not fit together. So it is read again.
+        const isCrash = record.effect?.stops === true && record.effect.by !== 'pause';
+        if (!isCrash) return;
         for (const key of this.#dataKeys) for (const node of record.nodes) key.readAt.delete(node);
       },
     });
@@ -137,8 +138,8 @@ export class SparseLoad implements Load {
     this.#poller.noteSync(node);
   }
 
-  async addData(node: NodeId, slot: number): Promise<boolean> {
-    const key = this.#pickDataKey(slot);
+  async addData(node: NodeId, writer: number): Promise<boolean> {
+    const key = this.#pickDataKey(writer);
     this.#dataKeys = [...this.#dataKeys.filter((other) => other !== key), key].slice(-DATA_KEYS.kept);
     return (await this.#keys.update(node, key, this.#run.service.mayFail))?.type === 'ok';
   }
@@ -156,14 +157,13 @@ export class SparseLoad implements Load {
    * Prefers a key that has data. A node that catches up may then mix old data with new, and each further key would cost
    * a final read at each node.
    */
-  #pickDataKey(slot: number): Key {
-    const current = this.#slots.get(slot);
+  #pickDataKey(writer: number): Key {
+    const current = this.#keysByWriter.get(writer);
     if (current?.isUsedUp === false) return current;
-    const taken = new Set(this.#slots.values());
-    const key =
-      this.#keys.updated.findLast((updated) => !updated.isUsedUp && !taken.has(updated)) ??
-      this.#keys.pickNew();
-    this.#slots.set(slot, key);
+    const taken = new Set(this.#keysByWriter.values());
+    const isFree = (key: Key): boolean => !key.isUsedUp && !taken.has(key);
+    const key = this.#keys.updated.findLast(isFree) ?? this.#keys.pickNew();
+    this.#keysByWriter.set(writer, key);
     return key;
   }
 

@@ -59,10 +59,8 @@ export function drawSimulatedSteps(
     const phaseEnd = Math.min(stepCount, steps.length + phaseSteps);
     while (steps.length < phaseEnd) steps.push(...planSteps());
   }
-  return {
-    faults: scheduleSteps(steps.slice(0, stepCount)),
-    steps: drawStepSettings(space, weights, random),
-  };
+  const faults = scheduleSteps(steps.slice(0, stepCount));
+  return { faults, steps: drawStepSettings(space, weights, random) };
 }
 
 interface Phase {
@@ -85,6 +83,7 @@ function drawPhase(
   }));
   const unevenChance = random.pick<number>(uneven.chances);
   return () => {
+    // The first node is the placeholder for the node that has just served.
     const step = createStep(random.chance(servingNodeChance) ? nodes[0] : random.pick(nodes.slice(1)));
     const restart = random.chance(unevenChance)
       ? planUnevenRestart(step, random.chance(uneven.longChance))
@@ -128,15 +127,11 @@ export function drawRealSteps(
   let stepsMin: number = DECK_DEFAULTS.stepsMin;
   if (triesEveryFamily) {
     for (const [index, { family }] of parts.entries())
-      if (steps.every(([{ plan }]) => plan.family !== family.name)) steps.push([planners[index]()]);
-    // The run must last until each fault type has had its first step.
-    const families = steps.map(([{ plan }]) => plan.family);
-    const lastNewIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
-    stepsMin = Math.max(stepsMin, lastNewIndex + 1);
+      if (!listMainFamilies(steps).includes(family.name)) steps.push([planners[index]()]);
+    stepsMin = Math.max(stepsMin, countStepsToTryEachFamily(steps));
   }
-  // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
-  const lacksAttacks = (): boolean =>
-    attacks.length > 0 && steps.filter(([{ lastsMs }]) => lastsMs === undefined).length < nodes.length;
+  // If no leader is known, the run can pass only if each node has been attacked.
+  const lacksAttacks = (): boolean => attacks.length > 0 && steps.filter(isAttack).length < nodes.length;
   const dealCard = createDealer(cards, random);
   while (steps.length * WEIGHTS.steps.stepMs < timeLimitMs || lacksAttacks()) steps.push(...play(dealCard()));
   return {
@@ -144,6 +139,20 @@ export function drawRealSteps(
     steps: { ...drawStepSettings(space, WEIGHTS.steps, random), ...DECK_DEFAULTS, stepsMin, ...settings },
     timeLimitMs,
   };
+}
+
+function listMainFamilies(steps: readonly StepFault[][]): string[] {
+  return steps.map(([main]) => main.plan.family);
+}
+
+function countStepsToTryEachFamily(steps: readonly StepFault[][]): number {
+  const families = listMainFamilies(steps);
+  return 1 + families.findLastIndex((family, index) => families.indexOf(family) === index);
+}
+
+/** An attack has no fixed duration, because it lasts until another node has taken over. */
+function isAttack([main]: readonly StepFault[]): boolean {
+  return main.lastsMs === undefined;
 }
 
 function createStepFactory(
@@ -179,19 +188,18 @@ function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault
 }
 
 function drawStepSettings(space: SearchSpace, { settings }: StepWeights, random: Random): StepSettings {
-  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare, rejoinShare, lagShare } =
-    settings;
+  const pick = (name: keyof typeof settings): number => random.pick(settings[name]);
   return {
     seed: random.int(STEP_SEED_BOUND),
     // A user who names a rate wants the workload's own operations, and not those that the steps would choose.
     isSteady: space.rate !== undefined,
-    dwell: random.pick<number>(dwell),
-    earlyShare: random.pick<number>(earlyShare),
-    overlapShare: random.pick<number>(overlapShare),
-    newKeyShare: random.pick<number>(newKeyShare),
-    burstShare: random.pick<number>(burstShare),
-    bulkShare: random.pick<number>(bulkShare),
-    rejoinShare: random.pick<number>(rejoinShare),
-    lagShare: random.pick<number>(lagShare),
+    dwell: pick('dwell'),
+    earlyShare: pick('earlyShare'),
+    overlapShare: pick('overlapShare'),
+    newKeyShare: pick('newKeyShare'),
+    burstShare: pick('burstShare'),
+    bulkShare: pick('bulkShare'),
+    rejoinShare: pick('rejoinShare'),
+    lagShare: pick('lagShare'),
   };
 }

@@ -107,6 +107,7 @@ function pickGroup(step: Step): NodeGroup {
 const hitGroup = (step: Step, family: string, { kind, nodes }: NodeGroup, lastsMs: number): StepFault[] =>
   request(step, family, kind, { exactKind: nodes.join('-'), lastsMs });
 
+/** Restarts the nodes at once, by the first of the families that the search allows. */
 function restart(
   step: Step,
   group: NodeGroup,
@@ -121,22 +122,13 @@ function crashAtMoment(step: Step, exactKind: 'at-new-moment' | 'catching-up', a
   return families.flatMap((family) => request(step, family, 'all', { exactKind, aim })).slice(0, 1);
 }
 
+const listLinksFromVictim = ({ victim, peers }: Step): string[] => peers.map((peer) => `${victim}>${peer}`);
+const listLinksToVictim = ({ victim, peers }: Step): string[] => peers.map((peer) => `${peer}>${victim}`);
+
 export const MAIN_FAULTS: Readonly<Record<MainFault, PlanFaults>> = {
   isolate: (step) => hitVictim(step, 'partition'),
-  // The victim receives, but cannot send.
-  mute: (step) =>
-    cut(
-      step,
-      'one-way',
-      step.peers.map((to) => `${step.victim}>${to}`),
-    ),
-  // The victim sends, but cannot receive.
-  deafen: (step) =>
-    cut(
-      step,
-      'one-way',
-      step.peers.map((from) => `${from}>${step.victim}`),
-    ),
+  mute: (step) => cut(step, 'one-way', listLinksFromVictim(step)),
+  deafen: (step) => cut(step, 'one-way', listLinksToVictim(step)),
   // The victim and one peer cannot reach each other, while the other nodes reach both.
   bridge: (step) =>
     cut(step, 'bridge', [`${step.victim}>${step.peers[0]}`, `${step.peers[0]}>${step.victim}`]),
@@ -189,11 +181,8 @@ export const EXTRA_FAULTS: Readonly<Record<ExtraFault, PlanFaults>> = {
     const kind = step.random.pick(['full', 'failing-reads', 'failing-writes', 'failing-syncs']);
     const group = pickGroup(step);
     const lastsMs = drawMs(step, WEIGHTS.steps.diskMs);
-    const faults = request(step, 'disk', kind, {
-      aim: group.kind,
-      parameters: { nodes: group.nodes },
-      lastsMs,
-    });
+    const parameters = { nodes: group.nodes };
+    const faults = request(step, 'disk', kind, { aim: group.kind, parameters, lastsMs });
     // Most programs read their files only when they start.
     return faults.length > 0 && kind === 'failing-reads' ? [...faults, ...restart(step, group)] : faults;
   },

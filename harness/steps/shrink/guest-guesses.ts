@@ -25,6 +25,7 @@ import {
   withStepsAsRun,
 } from './guesses.ts';
 
+/** The cost of the start and the end of a try, counted in steps. Guesses with a lower `rank` are tried first. */
 const RUN_COST = 4;
 /** A guess that removes more gains more, but is less likely to fail. So its gain raises its priority only a little. */
 const GAIN_EXPONENT = 0.25;
@@ -98,6 +99,7 @@ function listSelections(
   evidenceIndex: number,
   damageIndexes: readonly number[],
 ): Faults[] {
+  // A few steps from where the damage may have been done, followed by the last steps, where it has shown.
   const joined = [evidenceIndex, ...damageIndexes].flatMap((start) =>
     JOINED_SIZES.map((size) => [...steps.slice(0, -size).slice(start, start + size), ...steps.slice(-size)]),
   );
@@ -114,6 +116,7 @@ function listSelections(
   ];
 }
 
+/** The first two steps, and the last step with each kind of fault. */
 function pickLastOfEachKind(steps: readonly Faults[]): Faults {
   const lastByKind = new Map(
     steps.flatMap((step) => step.map(({ plan }) => [`${plan.family}:${plan.kind}`, step] as const)),
@@ -136,10 +139,8 @@ function withDefaultTimes(scenario: Scenario): Scenario {
 
 function createOperationCounter({ faults, calls }: Clues, steps: readonly Faults[]): OperationCounter {
   const begunMs = steps.map(([first]) => faults.find(({ id }) => id === first.id)?.start ?? Infinity);
-  const callsByStart = Map.groupBy(
-    calls,
-    ({ at }) => steps.findLast((_, index) => begunMs[index] <= at)?.[0].start,
-  );
+  const findStepAt = (ms: number): Faults | undefined => steps.findLast((_, index) => begunMs[index] <= ms);
+  const callsByStart = Map.groupBy(calls, ({ at }) => findStepAt(at)?.[0].start);
   return ([first]) => callsByStart.get(first.start)?.length ?? 0;
 }
 
@@ -165,23 +166,27 @@ function createBuilder(clues: Clues, allSteps: readonly Faults[]): (steps: reado
   const base = withStepsAsRun(clues);
   const { stopped, checker, history } = clues;
   const { steps: settings, timeLimitMs, faults, recoveryLimitMs = 0 } = clues.scenario;
+  // Steps whose starts differ by whole periods make the same random choices. A period covers all original steps.
   const periodMs = settings?.periodMs ?? Math.max(timeLimitMs, ...faults.map(({ start }) => start + 1));
-  // A run that reaches its closing phase has waited for recovery first.
-  const hasStoppedInStep =
-    stopped?.checker === checker && recoveryLimitMs > 0 && waitsIn(history).length === 0;
+  // A run with a recovery limit records a wait for recovery as soon as its steps are over.
+  const endedBeforeClosing = recoveryLimitMs > 0 && waitsIn(history).length === 0;
+  const hasStoppedInStep = stopped?.checker === checker && endedBeforeClosing;
   return (steps) => {
-    const keepsStep = (index: number): boolean =>
-      steps.at(index)?.at(0)?.start === allSteps.at(index)?.at(0)?.start;
+    const keepsFirstStep = isSameStep(steps.at(0), allSteps.at(0));
+    const keepsLastStep = isSameStep(steps.at(-1), allSteps.at(-1));
     const scenario = {
       ...withFaults(base, scheduleInOrder(steps, periodMs)),
       ...(settings && { steps: { ...settings, periodMs, stepsMin: steps.length } }),
       // The final operations cost as much as two steps. They are needed only if no step shows the damage.
-      final: !(hasStoppedInStep && keepsStep(-1)),
+      final: !(hasStoppedInStep && keepsLastStep),
     };
     // With the run's seed, the steps up to the first change repeat exactly.
-    return keepsStep(0) ? scenario : withDerivedSeed(scenario, 0);
+    return keepsFirstStep ? scenario : withDerivedSeed(scenario, 0);
   };
 }
+
+/** A step is identified by its start, even if some of its faults have been removed. */
+const isSameStep = (a?: Faults, b?: Faults): boolean => a?.at(0)?.start === b?.at(0)?.start;
 
 /** Moves each step by whole periods, to the earliest time after the step before it. */
 function scheduleInOrder(steps: readonly Faults[], periodMs: number): Faults {

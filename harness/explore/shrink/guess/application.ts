@@ -64,12 +64,9 @@ function listRequestSets(
   const lastIndexByFunction = new Map(earlierSuccesses.map(({ invoke }) => [invoke.f, invoke.index]));
   const withLastOfEachFunction = new Set([...culpritIndexes, ...lastIndexByFunction.values()]);
   // Smaller sets go first. There can be dozens of likely sources, and a real cluster may have no time to shrink them.
-  const fallbacks = [new Set(culpritIndexes), sources.likely, withLastOfEachFunction].sort(
-    (a, b) => a.size - b.size,
-  );
-  return [sources.certain, ...fallbacks].map((indexes) =>
-    calls.filter(({ invoke }) => indexes.has(invoke.index)),
-  );
+  const fallbacks = [new Set(culpritIndexes), sources.likely, withLastOfEachFunction];
+  const indexSets = [sources.certain, ...fallbacks.toSorted((a, b) => a.size - b.size)];
+  return indexSets.map((indexes) => calls.filter(({ invoke }) => indexes.has(invoke.index)));
 }
 
 /** Excerpts of the same requests with different timings and faults. Requests before the first culprit only prepare. */
@@ -78,17 +75,18 @@ function guessTimings(
   requests: readonly RecordedCall[],
   culprits: readonly RecordedCall[],
 ): Scenario[] {
-  const calls = requests.slice(requests.indexOf(culprits[0]));
-  const preparingCalls = requests.slice(0, -calls.length);
+  const firstCulpritIndex = requests.indexOf(culprits[0]);
+  const preparingCalls = requests.slice(0, firstCulpritIndex);
+  const calls = requests.slice(firstCulpritIndex);
   const groups = groupOverlapping(calls);
   // An instance that has served nothing yet is slow. On a single instance, no request has that disadvantage.
   const moveToOneInstance = (call: RecordedCall): RecordedCall => ({ ...call, node: culprits[0].node });
-  const touchingFaults = listTouchingFaults(clues, culprits);
+  const activeFaults = listFaultsDuringCulprits(clues, culprits);
 
   // Requests that overlapped start at the same instant, without any fault.
   const plans: ExcerptPlan[] = [{ ...arrangeInSequence(groups, MARGIN_MS), preparingCalls }];
   // A fault breaks the same statement as in the failed run.
-  const aimedFaults = aimAtBrokenStatement(clues, culprits, touchingFaults);
+  const aimedFaults = aimAtBrokenStatement(clues, culprits, activeFaults);
   if (aimedFaults.length > 0)
     plans.push({ calls, faults: aimedFaults, preparingCalls: preparingCalls.map(moveToOneInstance) });
   // Slow statements widen a race between requests that overlapped.
@@ -98,7 +96,7 @@ function guessTimings(
     plans.push(slowed, { ...slowed, calls: slowed.calls.map(moveToOneInstance) });
   }
   // The requests and faults keep the distances that they had.
-  plans.push({ calls, faults: touchingFaults, preparingCalls });
+  plans.push({ calls, faults: activeFaults, preparingCalls });
   return plans.flatMap((plan) => cutExcerpt(clues, plan));
 }
 
@@ -111,7 +109,7 @@ function planStatementDelay({ nodes }: Scenario): FaultPlan {
  * The faults that were in force while a culprit ran. An uncaught error can come after its request has ended, so a
  * culprit that the problem does not cite counts as running until the violation.
  */
-function listTouchingFaults(
+function listFaultsDuringCulprits(
   { faults, citedCalls, toMs }: Clues,
   culprits: readonly RecordedCall[],
 ): ScheduledFault[] {

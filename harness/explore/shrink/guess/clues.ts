@@ -45,6 +45,7 @@ export interface Clues extends RunEvidence {
   readonly problem: Omit<Problem, 'title' | 'explanation'>;
   /** Whether the problem says when it occurred, by its operations or by a time window. */
   readonly hasTime: boolean;
+  /** The scenario with a list of the operations that the run has performed. */
   readonly recorded: Scenario;
   /** When the evidence begins. 0 if the problem has no time. */
   readonly fromMs: number;
@@ -86,9 +87,8 @@ export function readClues(scenario: Scenario, run: RunEvidence): Clues {
   const citedIndexes = new Set(evidence.map(({ invoke }) => invoke.index));
   const citedCalls = calls.filter(({ invoke }) => citedIndexes.has(invoke.index));
   const isInFlight = (call: RecordedCall): boolean => call.at <= fromMs && getEndMs(call) >= fromMs;
-  const keys = new Set(
-    problem.key === undefined ? evidence.map(({ invoke }) => formatKey(invoke)) : [formatKey(problem)],
-  );
+  const keyOwners = problem.key === undefined ? evidence.map(({ invoke }) => invoke) : [problem];
+  const keys = new Set(keyOwners.map(formatKey));
   return {
     ...run,
     scenario,

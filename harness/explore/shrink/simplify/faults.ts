@@ -19,6 +19,7 @@ const SAMPLES_PER_KIND = 8;
 /** Each replacement costs a run, so `simplerKinds` offers at most this many for one fault. */
 const REPLACEMENTS_MAX = 6;
 const PORTABLE_ATTEMPTS = 3;
+/** A portable replacement keeps these parameters of the original fault, so that it hits the same nodes. */
 const AIM_PARAMETERS = ['aim', 'nodes'];
 const DURATION_SHARES = [0.1, 0.25, 0.5, 0.75];
 
