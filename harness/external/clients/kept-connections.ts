@@ -3,7 +3,6 @@
  * application keeps its driver instead, and the driver must recover by itself. `Driver.connections` tests that: such
  * connections belong to the run, and clients only borrow them.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { within } from '../../base/settle.ts';
 import type { ClientSockets, SystemAccess } from '../../cluster/access.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -45,8 +44,8 @@ export function borrowSlot(
     const slot = create();
     return { slot, giveBack: () => void close(slot, driver) };
   }
-  const byNode = getOrInsert(spareSlots, system, () => new Map<NodeId, Slot[]>());
-  const spare = getOrInsert(byNode, node, () => []);
+  const byNode = spareSlots.getOrInsertComputed(system, () => new Map<NodeId, Slot[]>());
+  const spare = byNode.getOrInsert(node, []);
   if (spare.length === 0) {
     const fresh = create();
     spare.push(fresh);

@@ -8,7 +8,6 @@
  *
  * This file also reports calls that a driver has sent twice (../driver-retries.ts).
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, equal } from '../../base/json.ts';
 import { atFunction } from '../../base/mistake.ts';
 import { formatList } from '../../base/words.ts';
@@ -72,7 +71,7 @@ export class MisreportDetector {
     const { operation } = log;
     const exchanges = withoutRedirects(log.exchanges);
     if (completion.type === 'info' || operation === undefined || exchanges.length === 0) return;
-    const record = getOrInsert(this.#functions, f, () => ({
+    const record = this.#functions.getOrInsertComputed(f, () => ({
       code,
       successes: 0,
       deciding: new Set<string>(),

@@ -5,7 +5,6 @@
  */
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import { getOrInsert } from '../../base/collections.ts';
 import {
   BUILDKIT,
   BuildError,
@@ -54,8 +53,8 @@ const pendingImages = new WeakMap<AbortSignal, Map<string, Promise<string>>>();
 
 /** Returns the name of the image in this engine, and pulls or builds it if necessary. */
 export function ensureUserImage(engine: DockerEngine, image: PodImage, watch: BuildWatch): Promise<string> {
-  const known = getOrInsert(pendingImages, watch.signal, () => new Map<string, Promise<string>>());
-  return getOrInsert(known, JSON.stringify(image), () => {
+  const known = pendingImages.getOrInsertComputed(watch.signal, () => new Map<string, Promise<string>>());
+  return known.getOrInsertComputed(JSON.stringify(image), () => {
     if (typeof image === 'string') return pullIfMissing(engine, image, watch);
     if ('local' in image) return requireLocal(engine, image);
     return 'debian' in image

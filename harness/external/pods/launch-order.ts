@@ -4,7 +4,6 @@
  *
  * While a pod waits, the harness runs the health check itself. The engine's first check often comes only after 30 s.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { allOrAbort } from '../../base/settle.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -38,7 +37,7 @@ export function launchInOrder(
 ): Promise<void> {
   const stages = new Map<string, Promise<void>>();
   function reach(id: NodeId, stage: Stage, signal: AbortSignal): Promise<void> {
-    return getOrInsert(stages, `${id} ${stage}`, () => advance(findPod(id), stage, signal));
+    return stages.getOrInsertComputed(`${id} ${stage}`, () => advance(findPod(id), stage, signal));
   }
   async function advance(pod: Pod, stage: Stage, signal: AbortSignal): Promise<void> {
     const { id, after = {} } = pod.plan.spec;

@@ -14,7 +14,7 @@ const LOST_CONNECTION =
 export class Outages {
   readonly #pods: readonly Pick<PodSpec, 'id' | 'after'>[];
   readonly #now: () => number;
-  /** For each node and each fault on it: the time until which the fault explains exits. */
+  /** For each node and each fault on it: the time until which the fault explains exits. Infinity while it is active. */
   readonly #untilMs = new Map<NodeId, Map<string, number>>();
 
   constructor(pods: readonly Pick<PodSpec, 'id' | 'after'>[], now = (): number => performance.now()) {
@@ -25,8 +25,7 @@ export class Outages {
   /** Records that a fault on these nodes begins or ends. Both calls use the same name. */
   note(fault: string, nodes: readonly NodeId[], isInForce: boolean): void {
     for (const node of nodes) {
-      const faults = this.#untilMs.get(node) ?? new Map<string, number>();
-      this.#untilMs.set(node, faults);
+      const faults = this.#untilMs.getOrInsertComputed(node, () => new Map());
       if (isInForce) faults.set(fault, Infinity);
       else if (faults.get(fault) === Infinity) faults.set(fault, this.#now() + AFTERMATH_MS);
     }

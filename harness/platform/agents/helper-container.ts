@@ -4,7 +4,6 @@
  * runs. A helper starts on first use, carries the run's labels and is removed with the run.
  */
 import type Docker from 'dockerode';
-import { getOrInsert } from '../../base/collections.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { bundleScript } from '../bundle.ts';
 import { Container } from '../docker/container.ts';
@@ -46,7 +45,7 @@ export class HelperContainer<Served> {
     const command = ['node', SCRIPT_PATH, directory, ...settings];
     const startAgent = async (): Promise<Agent<Served>> =>
       new Agent(await (await this.start()).spawn(command));
-    const ensureAgent = getOrInsert(this.#agents, directory, () => memoizeSuccess(startAgent));
+    const ensureAgent = this.#agents.getOrInsertComputed(directory, () => memoizeSuccess(startAgent));
     return (method, ...args) =>
       ensureAgent().then((agent) =>
         agent.call(method, ...args).catch((error: unknown) => {

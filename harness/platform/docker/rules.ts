@@ -48,12 +48,14 @@ export function createFilterRules(
   if (fresh) lines.push(`-A INPUT ! -i lo -j ${CHAIN}`, `-A OUTPUT ! -o lo -j ${CHAIN}`);
   for (const { from, to } of cuts) {
     if (from !== node && to !== node) continue;
-    const [source, destination] = [addressOf(from, addresses), addressOf(to, addresses)];
+    const source = addressOf(from, addresses);
+    const destination = addressOf(to, addresses);
     lines.push(`-A ${CHAIN} -s ${source} -d ${destination} -p tcp --dport ${PEER_PORT} -j DROP`);
   }
   for (const { link, port } of halfOpen) {
     if (link.to !== node) continue;
-    const [sender, receiver] = [addressOf(link.from, addresses), addressOf(link.to, addresses)];
+    const sender = addressOf(link.from, addresses);
+    const receiver = addressOf(link.to, addresses);
     const back = `-s ${receiver} -d ${sender} -p tcp --sport ${PEER_PORT} --dport ${port}`;
     lines.push(`-A ${CHAIN} ${back} --tcp-flags RST RST -j DROP`);
   }
@@ -69,9 +71,9 @@ export function createRedirectRules(
   const lines = ['*nat', `:${CHAIN} - [0:0]`];
   if (fresh) lines.push(`-A OUTPUT -j ${CHAIN}`);
   for (const { to, listen } of redirects) {
-    const own = `-m owner ! --uid-owner ${AGENT_USER}`;
+    const exceptAgent = `-m owner ! --uid-owner ${AGENT_USER}`;
     const towards = `-d ${addressOf(to, addresses)} -p tcp --dport ${PEER_PORT}`;
-    lines.push(`-A ${CHAIN} ${towards} ${own} -j REDIRECT --to-ports ${listen}`);
+    lines.push(`-A ${CHAIN} ${towards} ${exceptAgent} -j REDIRECT --to-ports ${listen}`);
   }
   return [...lines, 'COMMIT', ''].join('\n');
 }

@@ -10,7 +10,6 @@ import { type Socket, connect, createServer, isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type Docker from 'dockerode';
-import { getOrInsert } from '../../base/collections.ts';
 import { ensureHome } from '../../base/home.ts';
 import { DEFAULT_SOCKET, type Endpoint, parseSocketPath } from './address.ts';
 import { connectOverSsh, parseHost, parseRemoteSocket } from './ssh.ts';
@@ -41,7 +40,7 @@ function createOptions({ address, tls }: Endpoint): Docker.DockerOptions & { age
   const socketPath = parseSocketPath(address);
   if (socketPath !== undefined) return { socketPath };
   if (address.startsWith('ssh:'))
-    return { host: 'docker', agent: getOrInsert(sshAgents, address, () => createSshAgent(address)) };
+    return { host: 'docker', agent: sshAgents.getOrInsertComputed(address, () => createSshAgent(address)) };
   const url = new URL(address);
   const place = { host: parseHost(url), port: url.port };
   if (tls === undefined) return place;
@@ -66,7 +65,9 @@ export async function prepareTestcontainers(endpoint: Endpoint): Promise<Record<
   const socketPath = parseSocketPath(address);
   // testcontainers does not decode the path of a URL, so a path with a space needs the relay too.
   const isDirect = socketPath !== undefined && URL.parse(address)?.pathname === socketPath;
-  const DOCKER_HOST = isDirect ? address : await getOrInsert(relays, address, () => openRelay(endpoint));
+  const DOCKER_HOST = isDirect
+    ? address
+    : await relays.getOrInsertComputed(address, () => openRelay(endpoint));
   const isLinux = process.platform === 'linux';
   if (isDirect && isLinux) return { DOCKER_HOST };
   // Ryuk mounts the socket by its path on the engine's machine, which outside Linux is a virtual machine.

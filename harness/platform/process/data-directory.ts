@@ -13,7 +13,6 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { getOrInsert } from '../../base/collections.ts';
 import type { LocalUser } from './user.ts';
 
 /** The files and directories in a directory, by name. */
@@ -36,7 +35,7 @@ export class DataDirectory {
   read(path = this.path, known = new Map<string, Buffer>()): Snapshot {
     const readFile = (file: string): Buffer => {
       const bytes = readFileSync(file);
-      return getOrInsert(known, hash('sha1', bytes), () => bytes);
+      return known.getOrInsert(hash('sha1', bytes), bytes);
     };
     return new Map(
       readdirSync(path, { withFileTypes: true }).map((entry) => {

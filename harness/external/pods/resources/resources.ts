@@ -4,7 +4,6 @@
  * only for a test that needs it.
  */
 import type Docker from 'dockerode';
-import { getOrInsert } from '../../../base/collections.ts';
 import type { Ability } from '../../../cluster/abilities.ts';
 import type { NodeState, Parts } from '../../../cluster/cluster.ts';
 import type { Container } from '../../../platform/docker/container.ts';
@@ -122,7 +121,7 @@ export class Resources {
 
   #findLimits(node: NodeId): Limits {
     const { engine, container } = this.#options;
-    return getOrInsert(this.#limits, node, () => new Limits(engine, node, container(node)));
+    return this.#limits.getOrInsertComputed(node, () => new Limits(engine, node, container(node)));
   }
 
   get #needsTools(): boolean {
