@@ -36,13 +36,14 @@ const IMPLIED: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The suffixes of cycle names, the weakest order first. A cycle under one order is also a cycle under the next. */
-const SUFFIXES = ['', '-process', '-realtime'] as const;
 const SUFFIX: Readonly<Record<KnownOrder, string>> = {
   none: '',
   session: '-process',
   'real-time': '-realtime',
 };
+const SUFFIXES = Object.values(SUFFIX);
 
+/** Whether the name is G1, or begins with G0, G1c, G2 or `G-`. G1a and G1b are single reads. */
 export function isCycle(name: string): boolean {
   return /^G(0|1c|1$|2|-)/.test(name);
 }
@@ -56,7 +57,7 @@ export const anomalyNames: readonly string[] = Object.keys(IMPLIED).flatMap((nam
 export function impliedBy(name: string): ReadonlySet<string> {
   const found = new Set([name]);
   for (const current of found) {
-    const suffix = SUFFIXES.findLast((ending) => current.endsWith(ending)) ?? '';
+    const suffix = SUFFIX[orderIn(current)];
     const plain = current.slice(0, current.length - suffix.length);
     for (const implied of IMPLIED[plain] ?? []) found.add(isCycle(implied) ? implied + suffix : implied);
     const next = SUFFIXES.at(SUFFIXES.indexOf(suffix) + 1);
@@ -65,9 +66,13 @@ export function impliedBy(name: string): ReadonlySet<string> {
   return found;
 }
 
+/** Whether the cycle has anti-dependencies, and none of them comes from a predicate read. */
+function isItemCycle(kind: CycleKind, hasPredicate: boolean): boolean {
+  return kind !== 'G0' && kind !== 'G1c' && !hasPredicate;
+}
+
 export function cycleName(kind: CycleKind, order: KnownOrder, hasPredicate: boolean): string {
-  const isItem = kind !== 'G0' && kind !== 'G1c' && !hasPredicate;
-  return `${kind}${isItem ? '-item' : ''}${SUFFIX[order]}`;
+  return `${kind}${isItemCycle(kind, hasPredicate) ? '-item' : ''}${SUFFIX[order]}`;
 }
 
 /** The kinds of cycles that a search looks for, the worst first. */
@@ -132,8 +137,7 @@ export function classifyCycle(cycle: Cycle, asked: KnownOrder, hasPredicate: boo
   const order = orderNeededBy(cycle, asked);
   const name = cycleName(kind, order, hasPredicate);
   const level = FORBIDDEN_BY[kind][order];
-  const isItem = kind !== 'G0' && kind !== 'G1c' && !hasPredicate;
-  if (!isItem || order !== 'none') return { name, excludes: [level] };
+  if (!isItemCycle(kind, hasPredicate) || order !== 'none') return { name, excludes: [level] };
   // Repeatable read forbids every item cycle. It is weaker than serializable, and not comparable to the other levels.
   return { name, excludes: kind === 'G2' ? ['repeatable-read'] : [level, 'repeatable-read'] };
 }

@@ -65,7 +65,7 @@ type ResumableCheck = (sliceMs: () => number) => Validity;
 
 /** A paused search may hold a gigabyte. So only this many levels keep their work between turns; others start again. */
 const PAUSED_MAX = 2;
-const HELPER_SLICE_GROWTH = 2;
+const RELATED_SLICE_GROWTH = 2;
 
 export class Judge {
   /** A level that is unknown has no entry. */
@@ -78,6 +78,7 @@ export class Judge {
   readonly #history: JudgedHistory;
   /** Whether the order of some versions has to be searched for. */
   readonly #hasUnknownOrder: boolean;
+  /** The time limit of the current call of `decide`. */
   #remainingMs = (): number => 0;
 
   /** `excluded` has the levels that are already ruled out by wrong reads. */
@@ -95,10 +96,10 @@ export class Judge {
   }
 
   /**
-   * Works until the `wanted` levels have a verdict, and returns whether they do. The levels in `helpers` take turns
+   * Works until the `wanted` levels have a verdict, and returns whether they do. The levels in `related` take turns
    * with them, because a verdict on a stronger or weaker level may settle a wanted one.
    */
-  decide(wanted: readonly Level[], remainingMs: () => number, helpers: readonly Level[] = []): boolean {
+  decide(wanted: readonly Level[], remainingMs: () => number, related: readonly Level[] = []): boolean {
     this.#remainingMs = remainingMs;
     const isUndecided = (level: Level): boolean => !this.verdicts.has(level);
     const sliceMs = firstSliceMs(this.#history.transactions.steps.key.length);
@@ -106,22 +107,23 @@ export class Judge {
     const turns = new Turns();
     const paused = new Map<Level, ResumableCheck>();
     const wantedLevels = strongestFirst.filter((level) => wanted.includes(level));
-    const helperLevels = strongestFirst.filter((level) => helpers.includes(level) && !wanted.includes(level));
+    const relatedLevels = strongestFirst.filter(
+      (level) => related.includes(level) && !wanted.includes(level),
+    );
     for (const level of wantedLevels) turns.add(sliceMs, this.#createTurn(level, paused));
-    // The slices of helpers grow more slowly, so that a long search for a wanted level gets most of the time.
-    for (const level of helperLevels)
-      turns.add(sliceMs, this.#createTurn(level, paused), HELPER_SLICE_GROWTH);
+    // The slices of related levels grow more slowly, so that a long search for a wanted level gets most of the time.
+    for (const level of relatedLevels)
+      turns.add(sliceMs, this.#createTurn(level, paused), RELATED_SLICE_GROWTH);
     turns.run(remainingMs, () => !wanted.some(isUndecided));
     return !wanted.some(isUndecided);
   }
 
   /** One turn of work on a level. It returns true if the level needs no further turn. */
   #createTurn(level: Level, paused: Map<Level, ResumableCheck>): Method {
-    const { verdicts } = this;
     return (sliceMs) => {
       const pausedCheck = paused.get(level);
       paused.delete(level);
-      if (verdicts.has(level)) return true;
+      if (this.verdicts.has(level)) return true;
       const check = pausedCheck ?? this.#checkLevel(level);
       const isResumable = typeof check === 'function';
       const valid = isResumable ? check(sliceMs) : check;
@@ -132,14 +134,21 @@ export class Judge {
         if (paused.size < PAUSED_MAX) paused.set(level, check);
         return false;
       }
-      // A level that wrong reads have ruled out stays false, even if the history has no cycle that it forbids.
-      for (const settled of valid ? weakerThan(level) : strongerThan(level))
-        if (verdicts.get(settled) !== false) verdicts.set(settled, valid);
+      this.#recordVerdict(level, valid);
       return true;
     };
   }
 
-  /** The verdict if it is quick to find, and otherwise the work that finds it. Evidence is stored under `level`. */
+  /** Records the verdict, and those that follow from it. A level that wrong reads have ruled out stays false. */
+  #recordVerdict(level: Level, valid: boolean): void {
+    for (const settled of valid ? weakerThan(level) : strongerThan(level))
+      if (this.verdicts.get(settled) !== false) this.verdicts.set(settled, valid);
+  }
+
+  /**
+   * The verdict if it is quick to find, and otherwise the work that finds it. The check follows the definition of
+   * `definedAs`, and stores its evidence under `level`.
+   */
   #checkLevel(level: Level, definedAs = level): Validity | ResumableCheck {
     const { forbids, order } = this.#history.scale.definitionOf(definedAs);
     if (this.#parts.of(order).part.nodes === 0) return true;
@@ -189,7 +198,7 @@ export class Judge {
   /** Whether the versions of unknown order can be ordered so that no forbidden cycle arises. */
   #searchVersionOrders(level: Level, forbids: SearchedPattern, order: KnownOrder): Validity | ResumableCheck {
     if (this.#isTooLarge(order)) return 'unknown';
-    const { problem, members, keys } = this.#pose(forbids, order);
+    const { problem, members, keys } = this.#poseProblem(forbids, order);
     const search = startOrderSearch(problem, this.#remainingMs);
     return (sliceMs) => {
       const found = search(sliceMs);
@@ -205,17 +214,11 @@ export class Judge {
     return this.#parts.of(order).part.nodes + (areLists ? 0 : writer.length + reader.length) > SIZE_MAX;
   }
 
-  #pose(forbids: SearchedPattern, order: KnownOrder): PosedProblem {
+  #poseProblem(forbids: SearchedPattern, order: KnownOrder): PosedProblem {
     const { transactions, areLists, footprints } = this.#history;
     const { versions } = footprints;
-    return poseProblem({
-      transactions,
-      versions,
-      part: this.#parts.of(order).part,
-      areLists,
-      forbids,
-      order,
-    });
+    const { part } = this.#parts.of(order);
+    return poseProblem({ transactions, versions, part, areLists, forbids, order });
   }
 
   /** Whether no cycle has exactly one anti-dependency. */
@@ -224,16 +227,15 @@ export class Judge {
     const known = this.#recordCycle(level, this.known.of(order).findSingleAntiDependencyCycle(order));
     if (known !== true || !this.#hasUnknownOrder) return known;
     if (this.#isTooLarge(order)) return 'unknown';
-    const { problem } = this.#pose('all', order);
+    const { problem } = this.#poseProblem('all', order);
     return (sliceMs) => allowsNoSingleMiss(problem, sliceMs);
   }
 
   /** Whether the view has no forbidden cycle in some order of the versions. */
   #viewHasNoCycle(level: Level, view: View, order: KnownOrder): Validity {
     const known = this.#recordCycle(level, cycleIn(view, this.#history, order));
-    return known !== true || !this.#hasUnknownOrder
-      ? known
-      : hasOrderWithoutCycle(view, this.#history, order);
+    if (known !== true || !this.#hasUnknownOrder) return known;
+    return hasOrderWithoutCycle(view, this.#history, order);
   }
 
   /** Turns the result of a cycle search into a verdict. */
@@ -251,7 +253,7 @@ export class Judge {
     const { part } = this.#parts.of(order);
     const conclusions = new Conclusions(footprints);
     const members = effectiveTransactions(part, transactions);
-    concludeFromReads(conclusions, members, pattern === 'seen-then-missed');
+    concludeFromReads(conclusions, members, pattern);
     if (pattern === 'partly-seen' && order === 'session')
       concludeFromSessions(conclusions, transactions, members);
     return this.#checkConclusions(level, conclusions, order);
@@ -260,12 +262,8 @@ export class Judge {
   /** Like `#missesNoSeenWrite`, for all that a transaction sees through others. */
   #missesNoCausalWrite(level: Level, order: KnownOrder): Validity | ResumableCheck {
     const conclusions = new Conclusions(this.#history.footprints);
-    const conclude = concludeFromCausalPast(
-      conclusions,
-      this.#parts.of(order).part,
-      order,
-      this.#remainingMs,
-    );
+    const { part } = this.#parts.of(order);
+    const conclude = concludeFromCausalPast(conclusions, part, order, this.#remainingMs);
     if (conclude === undefined) return 'unknown';
     return (sliceMs) => (conclude(sliceMs) ? this.#checkConclusions(level, conclusions, order) : 'unknown');
   }
@@ -297,10 +295,7 @@ export class Judge {
     // Only registers yield conclusions, and for them the part is the whole graph. If all conclusions lead forward in
     // one topological order, there is no cycle, and no new graph is needed.
     const rank = inverse(sortNodes(whole, rules));
-    let forwardEdges = 0;
-    while (forwardEdges < later.length && rank[earlier[forwardEdges]] < rank[later[forwardEdges]])
-      forwardEdges++;
-    if (forwardEdges === later.length) return true;
+    if (earlier.every((transaction, at) => rank[transaction] < rank[later[at]])) return true;
     release(rank);
     const graph = withEdges(whole, earlier, later, CONCLUDED);
     const cyclic = cyclicComponents(graph, rules);
@@ -308,7 +303,7 @@ export class Judge {
     const part = cyclicPart(graph, cyclic.slice(0, 1), whole.transactions);
     const component = part.original.map((_, node) => node);
     const cycle = new SearchedPart(part).search.findIn(component, rules, CONCLUDED);
-    if (cycle !== undefined) this.evidence.set(level, { cycle, conclusions: conclusions.behind(cycle) });
+    if (cycle !== undefined) this.evidence.set(level, { cycle, conclusions: conclusions.findFor(cycle) });
     return false;
   }
 }

@@ -3,7 +3,7 @@ import { formatCount } from '../../harness/base/words.ts';
 import { asList, equal, type Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import { assert } from '../common/assert.ts';
-import type { VersionPair } from './graph/assumptions.ts';
+import type { JudgedHistory } from './decide.ts';
 import type { Dependency } from './graph/cycles.ts';
 import type { Footprints } from './graph/footprints.ts';
 import { isOrder, RW, WR, WW, WW_UNSURE } from './graph/graph.ts';
@@ -64,18 +64,10 @@ const STEPS_SHOWN = 12;
 /** Names transactions T1, T2, … in the order in which they are asked for. */
 export type Naming = (transaction: number) => string;
 
-/** The names of a dependency's two transactions. */
-interface Names {
-  readonly from: string;
-  readonly to: string;
-}
+type Names = Pick<DependencyEvidence, 'from' | 'to'>;
 
-interface ExplainerInput {
-  readonly transactions: Transactions;
-  readonly footprints: Footprints;
+interface ExplainerInput extends Pick<JudgedHistory, 'transactions' | 'footprints' | 'areLists' | 'assumed'> {
   readonly contents: Contents;
-  readonly areLists: boolean;
-  readonly assumed: readonly VersionPair[];
 }
 
 function outcomeOf(returned: number): TransactionEvidence['outcome'] {
@@ -98,7 +90,7 @@ export class Explainer {
     this.#reasons = new Reasons(footprints, assumed);
   }
 
-  /** Describes a transaction. `about` has the keys that the explanation names, if any. */
+  /** Describes a transaction. `relevantKeys` has the keys that the explanation names, if any. */
   transaction(transaction: number, name: string, relevantKeys: readonly Json[] = []): TransactionEvidence {
     const { process, invoked, returned } = this.#transactions;
     const end = returned.at(transaction);
@@ -154,9 +146,7 @@ export class Explainer {
     return nameOfKey(this.#transactions.keys.at(key));
   }
 
-  /**
-   * Explains a dependency. If it follows from a hypothetical order of one key's versions, `supposedKey` is that key.
-   */
+  /** Explains a dependency. `supposedKey` is set if it follows from a hypothetical order of that key's versions. */
   dependency(dependency: Dependency, name: Naming, supposedKey?: number): DependencyEvidence {
     const { from, to, kind } = dependency;
     if (isOrder(kind)) return this.#describeOrder(from, to, name);
@@ -194,10 +184,9 @@ export class Explainer {
     const { process } = this.#transactions;
     const earlier = name(from);
     const later = name(to);
-    const by = process.at(from);
     const pair = { from: earlier, to: later };
-    return by === process.at(to)
-      ? { ...pair, type: 'process', why: `process ${by} performed ${earlier} before ${later}` }
+    return process.at(from) === process.at(to)
+      ? { ...pair, type: 'process', why: `process ${process.at(from)} performed ${earlier} before ${later}` }
       : { ...pair, type: 'realtime', why: `${earlier} had returned before ${later} was invoked` };
   }
 
@@ -222,12 +211,16 @@ export class Explainer {
     const after = show(versions.valueOf(later));
     const wrote = this.#areLists ? 'appended' : 'wrote';
     if (kind === WR) return `${to} read the ${before} that ${from} ${wrote} to ${name}`;
-    if (kind !== RW && basis === 'read')
-      return `${to} read the ${before} that ${from} wrote to ${name}, and itself wrote ${after}`;
-    if (kind !== RW) return `${to} ${wrote} ${after} to ${name} after the ${before} of ${from}`;
-    if (this.#areLists && basis !== 'known')
-      return `${from} read ${name} up to the ${before}, and ${to} appended ${after} later`;
-    if (this.#areLists) return `${from} read ${name} without the ${after} that ${to} appended`;
+    if (kind !== RW) {
+      return basis === 'read'
+        ? `${to} read the ${before} that ${from} wrote to ${name}, and itself wrote ${after}`
+        : `${to} ${wrote} ${after} to ${name} after the ${before} of ${from}`;
+    }
+    if (this.#areLists) {
+      return basis === 'known'
+        ? `${from} read ${name} without the ${after} that ${to} appended`
+        : `${from} read ${name} up to the ${before}, and ${to} appended ${after} later`;
+    }
     const what = earlier === versions.first[key] ? `the initial ${before}` : before;
     return `${from} read ${what} from ${name}, which ${to} replaced with ${after}`;
   }
@@ -238,12 +231,11 @@ export class Explainer {
     const { steps } = this.#transactions;
     const reader = kind === WR ? names.to : names.from;
     const writer = kind === WR ? names.from : names.to;
-    const step = versions.readStep[read];
+    const predicate = this.nameOf(steps.key.at(versions.readStep[read]));
     const isFound = !isUnreturned(this.#footprints, read);
-    const did = describeWrite(versions.valueOf(kind === WR ? earlier : later));
-    return (
-      `${reader} looked for ${this.nameOf(steps.key.at(step))} and ${isFound ? 'found' : 'did not find'} ` +
-      `${this.nameOf(key)}, which ${writer} ${isFound && kind === RW ? `${did} later` : `had ${did}`}`
-    );
+    const wrote = describeWrite(versions.valueOf(kind === WR ? earlier : later));
+    const result = `${isFound ? 'found' : 'did not find'} ${this.nameOf(key)}`;
+    const write = isFound && kind === RW ? `${wrote} later` : `had ${wrote}`;
+    return `${reader} looked for ${predicate} and ${result}, which ${writer} ${write}`;
   }
 }

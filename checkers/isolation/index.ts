@@ -138,18 +138,10 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   const remainingMs = (): number => timeoutMs - (performance.now() - begun);
   const inquiry = { transactions, footprints, scale, question, kind, assume, othersMs, remainingMs };
 
-  // Decide the levels. The judge leaves ambiguous reads out, so these need a further search.
   const decision = decideQuestion(inquiry);
   const { judge, graph } = decision;
   const withoutPhantoms = redecideWithoutPhantoms(inquiry, decision);
-  const init = kind === 'rw-register' ? (options.init ?? null) : null;
-  const hasAmbiguousReads = transactions.ambiguities.length > 0;
-  const decided = hasAmbiguousReads
-    ? decideRepeated(recorded, inquiry, init, judge.verdicts)
-    : judge.verdicts;
-  const verdicts = Object.fromEntries(
-    levels.map((level) => [level, decided.get(scale.nameOf(level) ?? level) ?? 'unknown']),
-  ) as Record<Level, Validity>;
+  const verdicts = completeVerdicts(recorded, inquiry, judge.verdicts, options);
   const levelsWith = (valid: Validity): readonly Level[] =>
     levelsOf(inquiry).filter((level) => verdicts[level] === valid);
 
@@ -164,7 +156,8 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   // A history without anomalies passes only if it shows enough. For a question about anomalies, ambiguous reads are
   // harmless only if the strongest level holds, because a violated level does not tell which anomaly is the cause.
   const examined = examinedIn(transactions);
-  const isProved = (question.asked.length > 0 ? valid : verdicts[scale.strongest]) === true;
+  const asksForLevels = question.asked.length > 0;
+  const isProved = asksForLevels ? valid === true : verdicts[scale.strongest] === true;
   const unknownReason =
     valid === false
       ? null
@@ -178,12 +171,11 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
     violated,
     anomalies: anomalies.map((anomaly) => ({ ...anomaly, isForbidden: question.forbids(anomaly) })),
   } as const;
+  // The summary of a failure names only the requested levels that are violated.
+  const namedLevels = question.asked.filter((level) => valid !== false || verdicts[level] === false);
   return {
     ...outcome,
-    summary: summaryOf(
-      question.asked.filter((level) => outcome.valid !== false || verdicts[level] === false),
-      { ...outcome, isComplete: levelsWith('unknown').length === 0 },
-    ),
+    summary: summaryOf(namedLevels, { ...outcome, isComplete: levelsWith('unknown').length === 0 }),
     asked: question.asked,
     kind,
     transactions: transactions.length,
@@ -193,6 +185,23 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   };
 }
 
+/** A verdict for every level. The judge leaves ambiguous reads out, so these need a further search. */
+function completeVerdicts(
+  recorded: Recorded,
+  inquiry: Inquiry,
+  judged: ReadonlyMap<Level, boolean>,
+  options: IsolationOptions,
+): Record<Level, Validity> {
+  const init = recorded.kind === 'rw-register' ? (options.init ?? null) : null;
+  const hasAmbiguousReads = recorded.transactions.ambiguities.length > 0;
+  const decided = hasAmbiguousReads ? decideRepeated(recorded, inquiry, init, judged) : judged;
+  const entries = levels.map((level) => [
+    level,
+    decided.get(inquiry.scale.nameOf(level) ?? level) ?? 'unknown',
+  ]);
+  return Object.fromEntries(entries) as Record<Level, Validity>;
+}
+
 function reportAnomalies(
   { transactions, contents, kind }: Recorded,
   inquiry: Inquiry,
@@ -200,13 +209,8 @@ function reportAnomalies(
   withoutPhantoms: CyclicParts,
 ): AnomalyReport {
   const { footprints, scale, question, othersMs } = inquiry;
-  const explainer = new Explainer({
-    transactions,
-    footprints,
-    contents,
-    areLists: kind === 'list-append',
-    assumed,
-  });
+  const areLists = kind === 'list-append';
+  const explainer = new Explainer({ transactions, footprints, contents, areLists, assumed });
   const report = new AnomalyReport(explainer, question.order);
   for (const found of findingsOf(inquiry)) report.addFindings(found);
   const holds = (level: Level): boolean => judge.verdicts.get(level) === true;

@@ -14,11 +14,7 @@
 /** What is known about the order of transactions, besides what they read and wrote. */
 export type KnownOrder = 'none' | 'session' | 'real-time';
 
-/**
- * The cycles that a level forbids, described by their edges. `ww` leads from the writer of a version to the writer of a
- * later one, `wr` from a writer to its reader, and `rw` from a reader to the writer of a later version. `order` is
- * session order or real time (`KnownOrder`).
- */
+/** The cycles that a level forbids, described by their edges: ww, wr, rw and the known order (README.md). */
 export type Pattern =
   /** Only ww and order. */
   | 'writes'
@@ -214,8 +210,7 @@ export const TIMELESS: Scale = {
   nameOf(level) {
     if (LEVELS[level].order === 'real-time') return undefined;
     if (level === 'causal-cerone') return 'causal';
-    return level === 'monotonic-atomic-view'
-      ? 'read-committed'
-      : (level.replace(/^strong-session-/, '') as Level);
+    if (level === 'monotonic-atomic-view') return 'read-committed';
+    return level.replace(/^strong-session-/, '') as Level;
   },
 };

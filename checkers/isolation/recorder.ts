@@ -64,7 +64,6 @@ export class TransactionRecorder {
   #contents: Contents | undefined;
   /** Entries wait here until the kind of object is known. */
   #entriesBeforeFirstWrite: Operation[] = [];
-  /** The open transaction of each process, with its invocation. */
   readonly #open = new Map<number, OpenTransaction>();
 
   constructor(options: ContentOptions = {}) {
@@ -83,45 +82,47 @@ export class TransactionRecorder {
     if (this.#contents instanceof Registers && needsPredicates(entry)) {
       this.#contents = new Predicates(this.transactions, this.#contents);
     }
-    if (entry.type === 'invoke') this.#invoke(entry, entry.process);
+    if (entry.type === 'invoke') this.#invoke(entry, entry.process, this.#contents);
     else this.#complete(entry, entry.process, this.#contents);
   }
 
   /** Ends the history: transactions that are still open count as crashed. */
   end(): Recorded {
-    if (this.#contents === undefined) {
-      const isList = this.#entriesBeforeFirstWrite.some(({ value }) =>
-        stepsIn(value).some(([, , read]) => Array.isArray(read)),
-      );
-      this.#begin(isList ? 'list-append' : 'rw-register');
-    }
+    const contents = this.#contents ?? this.#beginWithoutWrites();
     for (const { transaction, entry } of this.#open.values()) {
-      if (entry !== undefined) this.#recordInvocationSteps(transaction, entry);
+      if (entry !== undefined) this.#recordSteps(transaction, entry, contents);
     }
     this.#open.clear();
-    const { transactions } = this;
-    const contents = this.#contents as unknown as Contents;
     const kind = contents instanceof Predicates ? 'closed-predicate' : (this.#kind as ObjectKind);
-    return { transactions, kind, contents };
+    return { transactions: this.transactions, kind, contents };
   }
 
-  #begin(kind: ObjectKind): void {
+  /** In a history without writes, only the results of reads tell the kind of object. */
+  #beginWithoutWrites(): Contents {
+    const hasListRead = this.#entriesBeforeFirstWrite.some(({ value }) =>
+      stepsIn(value).some(([, , read]) => Array.isArray(read)),
+    );
+    return this.#begin(hasListRead ? 'list-append' : 'rw-register');
+  }
+
+  #begin(kind: ObjectKind): Contents {
     const { transactions } = this;
     this.#kind = kind;
     this.#contents =
       kind === 'list-append' ? new Lists(transactions) : new Registers(transactions, this.#options);
     for (const entry of this.#entriesBeforeFirstWrite) this.add(entry);
     this.#entriesBeforeFirstWrite = [];
+    return this.#contents;
   }
 
-  #invoke(entry: TiedOperation, process: number): void {
+  #invoke(entry: TiedOperation, process: number, contents: Contents): void {
     const transaction = this.transactions.add(process, entry.index, NEVER);
     if (entry.tiedFrom !== undefined) this.transactions.tiedFrom.set(transaction, entry.tiedFrom);
     const open = this.#open.get(process);
     if (open === undefined) this.#open.set(process, { transaction, entry });
     else {
       // An invocation that was never completed may have taken effect.
-      if (open.entry !== undefined) this.#recordInvocationSteps(open.transaction, open.entry);
+      if (open.entry !== undefined) this.#recordSteps(open.transaction, open.entry, contents);
       open.transaction = transaction;
       open.entry = entry;
     }
@@ -139,23 +140,16 @@ export class TransactionRecorder {
     const { transaction, entry: invocation } = open;
     open.entry = undefined;
     if (entry.type === 'fail') this.transactions.returned.set(transaction, ABORTED);
-    if (entry.type === 'ok') this.transactions.returned.set(transaction, entry.index);
-    const hasSucceeded = entry.type === 'ok';
-    const compare = isInit(invocation) ? findInitContradiction : findContradiction;
-    const contradiction = hasSucceeded ? compare(invocation, entry) : undefined;
-    if (contradiction !== undefined) this.#addWrongResponse(transaction, contradiction);
-    // The invocation of `init` names all keys. Its completion may leave some out.
-    if (!hasSucceeded || isInit(invocation)) {
-      this.#recordInvocationSteps(transaction, invocation);
+    if (entry.type !== 'ok') {
+      this.#recordSteps(transaction, invocation, contents);
       return;
     }
-    this.transactions.firstStep.set(transaction, this.transactions.steps.key.length);
-    for (const step of this.#stepsOf(entry, transaction)) {
-      const key = this.#keyOf(entry, step);
-      if (this.#isWrite(entry, step)) contents.write(transaction, key, step[2] ?? null);
-      else contents.read(transaction, key, step[2] ?? null);
-    }
-    this.transactions.endStep.set(transaction, this.transactions.steps.key.length);
+    this.transactions.returned.set(transaction, entry.index);
+    const compare = isInit(invocation) ? findInitContradiction : findContradiction;
+    const contradiction = compare(invocation, entry);
+    if (contradiction !== undefined) this.#addWrongResponse(transaction, contradiction);
+    // The invocation of `init` names all keys. Its completion may leave some out.
+    this.#recordSteps(transaction, isInit(invocation) ? invocation : entry, contents);
   }
 
   #addWrongResponse(transaction: number, contradiction: string): void {
@@ -163,17 +157,16 @@ export class TransactionRecorder {
     this.transactions.findings.add(WRONG_RESPONSE, ['read-uncommitted'], [transaction], explain);
   }
 
-  #stepsOf(entry: Operation, transaction: number): readonly Step[] {
-    return this.#contents instanceof Predicates ? this.#contents.stepsOf(entry, transaction) : stepsOf(entry);
-  }
-
-  /** Records the steps that a transaction's invocation names. Its reads have no results. */
-  #recordInvocationSteps(transaction: number, entry: Operation): void {
+  /** Records the steps of an invocation or a successful completion. The reads of an invocation have no results. */
+  #recordSteps(transaction: number, entry: Operation, contents: Contents): void {
     const { transactions } = this;
     transactions.firstStep.set(transaction, transactions.steps.key.length);
-    for (const step of this.#stepsOf(entry, transaction)) {
+    const steps: readonly Step[] =
+      contents instanceof Predicates ? contents.stepsOf(entry, transaction) : stepsOf(entry);
+    for (const step of steps) {
       const key = this.#keyOf(entry, step);
-      if (this.#isWrite(entry, step)) this.#contents?.write(transaction, key, step[2] ?? null);
+      if (this.#isWrite(entry, step)) contents.write(transaction, key, step[2] ?? null);
+      else if (entry.type === 'ok') contents.read(transaction, key, step[2] ?? null);
       else transactions.addStep(transaction, key, UNANSWERED_READ, 0);
     }
     transactions.endStep.set(transaction, transactions.steps.key.length);
@@ -213,6 +206,7 @@ export class StepRecorder implements StepSink, Recorded {
   }
 
   begin(process: number, hasCommitted: boolean): void {
+    // Such a history has no indices, so each transaction gets two: one for its invocation and one for its completion.
     const invoked = 2 * this.transactions.length;
     this.#transaction = this.transactions.add(process, invoked, hasCommitted ? invoked + 1 : ABORTED);
     this.#hasCommitted = hasCommitted;
@@ -230,6 +224,7 @@ export class StepRecorder implements StepSink, Recorded {
 }
 
 function kindOf(entry: Operation): ObjectKind | undefined {
+  // `add` wraps the registers in `Predicates` when it meets this entry again.
   if (needsPredicates(entry)) return 'rw-register';
   for (const [f] of stepsIn(entry.value)) {
     const kind = WRITES.get(f);

@@ -58,7 +58,7 @@ export class AnomalyReport {
   }
 
   addFindings({ name, excludes, count, examples }: FindingKind): void {
-    const anomaly = this.#anomalyFor(name, excludes);
+    const anomaly = this.#getOrAddAnomaly(name, excludes);
     anomaly.count += count;
     for (const { transactions, explanation, read } of examples) {
       const evidence = transactions.map((transaction, place) =>
@@ -72,7 +72,7 @@ export class AnomalyReport {
   }
 
   addCycle({ name, excludes }: CycleName, cycle: Cycle): void {
-    const anomaly = this.#anomalyFor(name, excludes);
+    const anomaly = this.#getOrAddAnomaly(name, excludes);
     anomaly.count += 1;
     if (anomaly.examples.length < EXAMPLES_MAX) anomaly.examples.push(this.#describeCycle(cycle));
   }
@@ -83,21 +83,22 @@ export class AnomalyReport {
       excludes.some((excluded) => weakerThan(level).includes(excluded)),
     );
     if (shown !== undefined) return { level, anomaly: shown.name, example: shown.examples[0] };
-    if (evidence === undefined) return { level, anomaly: 'no-version-order', example: SINGLE_MISS };
+    // The search of single-misses.ts fails a level without leaving evidence.
+    if (evidence === undefined) return { level, anomaly: 'no-version-order', example: SINGLE_MISS_EXAMPLE };
     if ('conclusions' in evidence) {
       const anomaly = LEVELS[level].forbids === 'causal' ? 'causality-violation' : 'fractured-read';
       return { level, anomaly, example: this.#describeCycle(evidence.cycle, evidence.conclusions) };
     }
     if ('cycle' in evidence) {
       const hasPhantom = evidence.cycle.some((dependency) => this.#explainer.isPhantom(dependency));
-      const { name } = classifyCycle(evidence.cycle, this.#findOrder(level), hasPhantom);
+      const { name } = classifyCycle(evidence.cycle, this.#orderOfEvidence(level), hasPhantom);
       return { level, anomaly: name, example: this.#describeCycle(evidence.cycle) };
     }
     return this.#describeRefutation(level, evidence);
   }
 
   /** The evidence against a level uses that level's order, even if the user asked for a weaker order. */
-  #findOrder(level: Level): KnownOrder {
+  #orderOfEvidence(level: Level): KnownOrder {
     return LEVELS[level].order === 'real-time' ? 'real-time' : this.#asked;
   }
 
@@ -107,17 +108,14 @@ export class AnomalyReport {
       const { from, to, kind } = dependency;
       const concluded = conclusions.find(({ earlier, later }) => earlier === from && later === to);
       if (kind !== CONCLUDED || concluded === undefined)
-        return this.#explainer.dependency(dependency, names.of);
-      return this.#explainer.conclusion(concluded, names.of);
+        return this.#explainer.dependency(dependency, names.nameOf);
+      return this.#explainer.conclusion(concluded, names.nameOf);
     });
-    return {
-      explanation: inWords(steps),
-      transactions: this.#describeTransactions(names, steps),
-      cycle: steps,
-    };
+    const transactions = this.#describeTransactions(names, steps);
+    return { explanation: inWords(steps), transactions, cycle: steps };
   }
 
-  #anomalyFor(name: string, excludes: readonly Level[]): GrowingAnomaly {
+  #getOrAddAnomaly(name: string, excludes: readonly Level[]): GrowingAnomaly {
     const id = `${name} ${excludes.join()}`;
     return getOrInsert(this.#anomalies, id, () => ({ name, excludes, count: 0, examples: [] }));
   }
@@ -137,52 +135,47 @@ export class AnomalyReport {
   #describeRefutation(level: Level, { refutation, members, keys }: Refuted): Violation {
     const names = new Names();
     const mentioned: DependencyEvidence[] = [];
-    let hasPhantom = false;
-    const describeSteps = (cycle: RefutedCycle): readonly DependencyEvidence[] => {
-      const steps = mergeTimeEdges(cycle, (kind) => kind === ORDER).map(({ from, to, kind, key }) => {
-        const dependency = { from: members[from], to: members[to], kind: kind === ORDER ? SESSION : kind };
-        const supposedKey = key === undefined ? undefined : keys[key];
-        hasPhantom ||= this.#explainer.isPhantom(dependency, supposedKey);
-        return this.#explainer.dependency(dependency, names.of, supposedKey);
+    /** The edges of a cycle, with the history's numbers for transactions and keys. */
+    const translate = (cycle: RefutedCycle): RefutedCycle =>
+      mergeTimeEdges(cycle, (kind) => kind === ORDER).map(({ from, to, kind, key }) => {
+        const edge = { from: members[from], to: members[to], kind: kind === ORDER ? SESSION : kind };
+        return key === undefined ? edge : { ...edge, key: keys[key] };
       });
-      mentioned.push(...steps);
-      return steps;
-    };
+    const describeSteps = (cycle: RefutedCycle): readonly DependencyEvidence[] =>
+      translate(cycle).map((edge) => this.#explainer.dependency(edge, names.nameOf, edge.key));
     const describeCase = (current: Refutation, depth: number): string => {
-      if ('cycle' in current) return inWords(describeSteps(current.cycle));
+      if ('cycle' in current) {
+        const steps = describeSteps(current.cycle);
+        mentioned.push(...steps);
+        return inWords(steps);
+      }
       if ('among' in current) {
-        const among = current.among.map((member) => names.of(members[member]));
+        const among = current.among.map((member) => names.nameOf(members[member]));
         return `what ${among.join(', ')} wrote has no possible order`;
       }
       if (depth === CASE_DEPTH_MAX)
         return 'every order of the other versions also creates a dependency cycle';
       const key = this.#explainer.nameOf(keys[current.key]);
       const [first, second] = current.cases.map(({ earlier, later, refutation: why }) => {
-        const before = names.of(members[earlier]);
-        const after = names.of(members[later]);
+        const before = names.nameOf(members[earlier]);
+        const after = names.nameOf(members[later]);
         return `if ${before} wrote ${key} before ${after}, then ${describeCase(why, depth + 1)}`;
       });
       return `${first}. But ${second}`;
     };
     const explanation = describeCase(refutation, 0);
-    const isCycle = 'cycle' in refutation;
-    const cycle = isCycle ? describeSteps(refutation.cycle) : [];
-    const anomaly = isCycle
-      ? classifyCycle(refutation.cycle, this.#findOrder(level), hasPhantom).name
-      : 'no-version-order';
-    return {
-      level,
-      anomaly,
-      example: { explanation, transactions: this.#describeTransactions(names, mentioned), cycle },
-    };
+    const example = { explanation, transactions: this.#describeTransactions(names, mentioned), cycle: [] };
+    if (!('cycle' in refutation)) return { level, anomaly: 'no-version-order', example };
+    const hasPhantom = translate(refutation.cycle).some((edge) => this.#explainer.isPhantom(edge, edge.key));
+    const { name } = classifyCycle(refutation.cycle, this.#orderOfEvidence(level), hasPhantom);
+    return { level, anomaly: name, example: { ...example, cycle: mentioned } };
   }
 }
 
 type Refuted = Extract<Evidence, { readonly refutation: Refutation }>;
 type RefutedCycle = Extract<Refutation, { readonly cycle: unknown }>['cycle'];
 
-/** The example for single-misses.ts, whose search keeps no record of the cycles that it met. */
-const SINGLE_MISS: AnomalyExample = {
+const SINGLE_MISS_EXAMPLE: AnomalyExample = {
   explanation:
     'in every order of the writes, some transaction misses a write of another one on which it depends',
   transactions: [],
@@ -195,7 +188,7 @@ const CASE_DEPTH_MAX = 2;
 /** Names transactions T1, T2, … in the order in which the text mentions them. */
 class Names {
   readonly byTransaction = new Map<number, string>();
-  readonly of: Naming = (transaction) => {
+  readonly nameOf: Naming = (transaction) => {
     return getOrInsert(this.byTransaction, transaction, () => `T${this.byTransaction.size + 1}`);
   };
 }

@@ -20,9 +20,7 @@ import { NO_WRITER } from './versions/versions.ts';
 /** The patterns that need neither anti-dependencies nor lost updates. */
 const WEAK_PATTERNS: readonly Pattern[] = ['writes', 'no-rw', 'seen-then-missed', 'partly-seen', 'causal'];
 
-/**
- * The default time for the other levels, as a multiple of `firstSliceMs`: five seconds, and more for a long history.
- */
+/** The default time for the other levels, in units of `firstSliceMs`: five seconds, and more for a long history. */
 const OTHERS_SLICES = 25;
 
 /** A history, and what the user asks about it. */
@@ -68,13 +66,14 @@ function decideOnReadsFromGraph(inquiry: Inquiry): Decided | undefined {
   const { asked, order } = question;
   if (kind !== 'rw-register' || Object.keys(assume).length > 0) return undefined;
   const isWeak = (level: Level): boolean => WEAK_PATTERNS.includes(scale.definitionOf(level).forbids);
-  const areWeak = othersMs === 0 && asked.length > 0 && asked.every(isWeak);
-  if (!areWeak && !isSerial(inquiry)) return undefined;
-  const graph = readsFrom(transactions, footprints, areWeak && order === 'real-time');
+  const wantsOnlyWeakLevels = othersMs === 0 && asked.length > 0 && asked.every(isWeak);
+  if (!wantsOnlyWeakLevels && !isSerial(inquiry)) return undefined;
+  const graph = readsFrom(transactions, footprints, wantsOnlyWeakLevels && order === 'real-time');
   if (!hasDependency(graph)) return undefined;
   const judge = createJudge(inquiry, { graph, assumed: [], lacksAntiDependencies: true });
-  // A serial history satisfies every level.
-  if (!areWeak) for (const level of levelsOf(inquiry).flatMap(weakerThan)) judge.verdicts.set(level, true);
+  // Unless only weak levels are wanted, the history is serial here, and satisfies every level.
+  if (!wantsOnlyWeakLevels)
+    for (const level of levelsOf(inquiry).flatMap(weakerThan)) judge.verdicts.set(level, true);
   // Causality is slow with thousands of sessions, and a stronger level may then be quicker.
   const sliceMs = limitTo(firstSliceMs(transactions.steps.key.length), inquiry.remainingMs);
   const isSettled = judge.decide(asked, sliceMs);
@@ -130,29 +129,34 @@ export function redecideWithoutPhantoms(inquiry: Inquiry, { judge, assumed }: De
   const unsatisfied = levelsOf(inquiry).filter(
     (level) => ALLOW_PHANTOMS.includes(level) && judge.verdicts.get(level) !== true,
   );
-  if (unsatisfied.length === 0 && judge.known.of('real-time').part.nodes === 0) return judge.known;
+  const hasCycles = judge.known.of('real-time').part.nodes > 0;
+  if (unsatisfied.length === 0 && !hasCycles) return judge.known;
   const footprints = removePhantoms(inquiry.footprints);
-  if (footprints === inquiry.footprints) return judge.known;
+  const hasPhantoms = footprints !== inquiry.footprints;
+  if (!hasPhantoms) return judge.known;
   const asked = question.asked.filter((level) => unsatisfied.includes(level));
   const phantomFree = { ...inquiry, footprints, question: { ...question, asked, anomalyLevels: [] } };
   const graph = dependencies(transactions, footprints, assumed, scale === TIMED);
   const phantomFreeJudge = createJudge(phantomFree, { graph, assumed, lacksAntiDependencies: false });
   decideLevels(phantomFreeJudge, phantomFree, unsatisfied);
-  for (const level of ALLOW_PHANTOMS.filter((candidate) => judge.verdicts.get(candidate) !== true)) {
-    const valid = phantomFreeJudge.verdicts.get(level);
-    const evidence = phantomFreeJudge.evidence.get(level);
-    // The evidence with phantoms still counts against the stronger levels that forbid them.
-    const withPhantoms = judge.evidence.get(level);
-    for (const stronger of strongerThan(level).filter((other) => !ALLOW_PHANTOMS.includes(other)))
-      if (withPhantoms !== undefined && !judge.evidence.has(stronger))
-        judge.evidence.set(stronger, withPhantoms);
-    judge.verdicts.delete(level);
-    judge.evidence.delete(level);
-    if (valid === true) judge.verdicts.set(level, true);
-    if (valid === false) for (const stronger of strongerThan(level)) judge.verdicts.set(stronger, false);
-    if (evidence !== undefined) judge.evidence.set(level, evidence);
-  }
+  for (const level of ALLOW_PHANTOMS.filter((candidate) => judge.verdicts.get(candidate) !== true))
+    adoptVerdict(judge, phantomFreeJudge, level);
   return phantomFreeJudge.known;
+}
+
+/** Replaces the judge's verdict and evidence for a level with those of the history without phantoms. */
+function adoptVerdict({ verdicts, evidence }: Judge, phantomFree: Judge, level: Level): void {
+  // The evidence with phantoms still counts against the stronger levels that forbid them.
+  const withPhantoms = evidence.get(level);
+  for (const stronger of strongerThan(level).filter((other) => !ALLOW_PHANTOMS.includes(other)))
+    if (withPhantoms !== undefined) evidence.getOrInsert(stronger, withPhantoms);
+  const withoutPhantoms = phantomFree.evidence.get(level);
+  if (withoutPhantoms === undefined) evidence.delete(level);
+  else evidence.set(level, withoutPhantoms);
+  const valid = phantomFree.verdicts.get(level);
+  verdicts.delete(level);
+  if (valid === true) verdicts.set(level, true);
+  if (valid === false) for (const stronger of strongerThan(level)) verdicts.set(stronger, false);
 }
 
 function createJudge(

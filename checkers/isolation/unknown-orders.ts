@@ -63,19 +63,15 @@ export function poseProblem(source: ProblemSource): PosedProblem {
   const nodes = part.original.map((_, node) => node).sort((a, b) => part.original[a] - part.original[b]);
   const problemNodeOf = new Int32Array(part.nodes);
   for (const [problemNode, node] of nodes.entries()) problemNodeOf[node] = problemNode;
-  const isTransaction = (node: number): boolean => part.original[node] < transactions.length;
-  const firstJunction = nodes.findIndex((node) => !isTransaction(node));
   const members = nodes
-    .subarray(0, firstJunction === -1 ? nodes.length : firstJunction)
-    .map((node) => part.original[node]);
-  const edges = certainEdges(source, problemNodeOf);
+    .map((node) => part.original[node])
+    .filter((original) => original < transactions.length);
+  const edges = collectCertainEdges(source, problemNodeOf);
   const versioned = versionedKeys(source, members);
   const problem = {
     nodes: part.nodes,
     transactions: members.length,
-    from: edges.from.values,
-    to: edges.to.values,
-    kind: Uint8Array.from(edges.kind.values),
+    ...edges,
     keys: versioned.map(({ versions }) => versions),
     forbids,
     ...likelyOrder(transactions, members),
@@ -83,19 +79,13 @@ export function poseProblem(source: ProblemSource): PosedProblem {
   return { problem, members, keys: versioned.map(({ key }) => key) };
 }
 
-interface Edges {
-  readonly from: Ints;
-  readonly to: Ints;
-  readonly kind: Ints;
-}
-
 /** The edges that hold under every version order, with the nodes renumbered for the problem. */
-function certainEdges(
+function collectCertainEdges(
   { transactions, part, areLists, order }: ProblemSource,
   problemNodeOf: Int32Array,
-): Edges {
+): Pick<VersionOrderProblem, 'from' | 'to' | 'kind'> {
   const count = part.edges.length;
-  const edges: Edges = { from: new Ints(count), to: new Ints(count), kind: new Ints(count) };
+  const edges = { from: new Ints(count), to: new Ints(count), kind: new Ints(count) };
   const add = (from: number, to: number, kind: number): void => {
     edges.from.push(problemNodeOf[from]);
     edges.to.push(problemNodeOf[to]);
@@ -106,20 +96,22 @@ function certainEdges(
     for (let at = part.starts[node]; at < part.starts[node + 1]; at++) {
       const to = targetOf(part.edges[at]);
       const kind = kindOf(part.edges[at]);
-      // For registers, ww and rw edges are left out, because the search derives them from the order that it chooses.
-      if (kind === WW_UNSURE) {
-        if (areLists) add(node, to, WW);
-      } else if (isOrder(kind) || kind === ONWARD) {
+      if (isOrder(kind) || kind === ONWARD) {
         const isOrderRequired = kind === SESSION ? order !== 'none' : order === 'real-time';
         if (isOrderRequired) add(node, to, ORDER);
-      } else if (kind === WR || areLists) {
+        continue;
+      }
+      // For registers, ww and rw edges are left out, because the search derives them from the order that it chooses.
+      if (!areLists && kind !== WR) continue;
+      if (kind === WW_UNSURE) add(node, to, WW);
+      else {
         // In the problem, only real-time edges may pass through junctions.
         for (const target of isJunction(to) ? transactionsBehind(part, to, isJunction) : [to])
           add(node, target, kind);
       }
     }
   }
-  return edges;
+  return { from: edges.from.values, to: edges.to.values, kind: Uint8Array.from(edges.kind.values) };
 }
 
 /** The transactions to which a junction leads. */
@@ -168,7 +160,8 @@ function versionedKey(versions: Versions, key: number, memberOf: Int32Array): Ve
   const places: number[] = [];
   for (let version = ordered[key]; version < first[key + 1]; version++) {
     const member = writer[version] === NO_WRITER ? NOT_A_MEMBER : memberOf[writer[version]];
-    places.push(member === NOT_A_MEMBER ? NOT_A_MEMBER : writers.push(member) - 1);
+    places.push(member === NOT_A_MEMBER ? NOT_A_MEMBER : writers.length);
+    if (member !== NOT_A_MEMBER) writers.push(member);
   }
   const readers = writers.map(() => NO_READERS);
   const initial: number[] = [];
@@ -210,8 +203,9 @@ function likelyOrder(
   // Crashed transactions come last.
   let place = returnedBefore[last + 1];
   for (const [number, end] of ends.entries()) if (end === NEVER) likely[number] = place++;
-  const earliest = members.map((member, number) =>
-    Math.min(likely[number], returnedBefore[Math.min(transactions.began(member), last)]),
-  );
+  const earliest = members.map((member, number) => {
+    const began = Math.min(transactions.began(member), last);
+    return Math.min(likely[number], returnedBefore[began]);
+  });
   return { likely, earliest };
 }

@@ -28,13 +28,16 @@ export interface Assumptions {
   readonly transactionOrder?: readonly number[];
 }
 
+/** The most versions that the explanation of a contradiction names. */
+const SHOWN_MAX = 8;
+
 export type VersionPair = readonly [earlier: number, later: number];
 
 /**
  * The first and the last version of a key that a transaction read or wrote. Only an external read counts: one that is
  * the transaction's first step on the key. A read after its own write may show a version that came later.
  */
-interface Touch {
+interface KeyAccess {
   readonly transaction: number;
   readonly first: number;
   readonly last: number;
@@ -47,7 +50,7 @@ export function findAssumedOrder(
   assumptions: Assumptions,
 ): readonly VersionPair[] {
   const pairs = assumedPairs(transactions, footprints, assumptions);
-  return pairs.length === 0 ? pairs : withoutContradictions(transactions, footprints, pairs);
+  return pairs.length === 0 ? pairs : reportAndDropContradictions(transactions, footprints, pairs);
 }
 
 /** Adds the edges that follow from the assumed order. */
@@ -58,9 +61,7 @@ export function addAssumed(
 ): void {
   if (pairs.length === 0) return;
   const readers = new Map<number, number[]>();
-  for (const [read, version] of versions.seen.entries()) {
-    addTo(readers, version, versions.reader[read]);
-  }
+  for (const [read, version] of versions.seen.entries()) addTo(readers, version, versions.reader[read]);
   for (const [earlier, later] of pairs) {
     const from = versions.writer[earlier];
     const to = versions.writer[later];
@@ -83,47 +84,49 @@ function assumedPairs(
     [writesFollowReads, sequentialKeys, linearizableKeys].includes(true) || transactionOrder !== undefined;
   if (!hasAssumption) return pairs;
   const ranks = new Map(transactionOrder?.map((number, rank) => [number - 1, rank]));
-  for (const touches of touchesOf(transactions, footprints)) {
-    if (writesFollowReads === true) for (const { first, last } of touches) add(first, last);
-    if (sequentialKeys === true) addSessions(transactions, touches, add);
-    if (linearizableKeys === true) addRealTime(transactions, touches, add);
+  for (const accesses of listAccessesByKey(transactions, footprints)) {
+    if (writesFollowReads === true) for (const { first, last } of accesses) add(first, last);
+    if (sequentialKeys === true) addSessions(transactions, accesses, add);
+    if (linearizableKeys === true) addRealTime(transactions, accesses, add);
     // `transactionOrder` orders the versions that the listed transactions wrote.
-    const ordered = touches
-      .filter(
-        ({ transaction, last }) => ranks.has(transaction) && footprints.versions.writer[last] === transaction,
-      )
-      .sort((a, b) => (ranks.get(a.transaction) ?? 0) - (ranks.get(b.transaction) ?? 0));
-    for (const [at, { last }] of ordered.entries()) if (at > 0) add(ordered[at - 1].last, last);
+    const rankOf = ({ transaction }: KeyAccess): number => ranks.get(transaction) as number;
+    const writes = accesses.filter(
+      ({ transaction, last }) => footprints.versions.writer[last] === transaction,
+    );
+    const listed = writes
+      .filter(({ transaction }) => ranks.has(transaction))
+      .sort((a, b) => rankOf(a) - rankOf(b));
+    for (let at = 1; at < listed.length; at++) add(listed[at - 1].last, listed[at].last);
     // The initial version precedes all others.
-    const [touch] = touches;
-    const initial = footprints.versions.first[footprints.keyOf[touch.first]];
-    for (const { first } of touches) add(initial, first);
+    const initial = footprints.versions.first[footprints.keyOf[accesses[0].first]];
+    for (const { first } of accesses) add(initial, first);
   }
   return pairs;
 }
 
 /** For each key, the transactions that read or wrote it, in order of invocation. */
-function touchesOf(transactions: Transactions, footprints: Footprints): Iterable<readonly Touch[]> {
-  const byKey = new Map<number, Touch[]>();
+function listAccessesByKey(
+  transactions: Transactions,
+  footprints: Footprints,
+): Iterable<readonly KeyAccess[]> {
+  const byKey = new Map<number, KeyAccess[]>();
   const { seen, readStep } = footprints.versions;
   for (let transaction = 0; transaction < transactions.length; transaction++) {
-    const touchByKey = new Map<number, Touch>();
+    const accessByKey = new Map<number, KeyAccess>();
     const firstSteps = firstStepsOf(transactions, transaction);
     for (const read of footprints.readsOf(transaction)) {
       const version = seen[read];
       const key = footprints.keyOf[version];
       // A predicate read does not count as a step on the keys that it sees.
       const isExternal = readStep[read] <= (firstSteps.get(key) ?? Infinity);
-      if (isExternal && !touchByKey.has(key))
-        touchByKey.set(key, { transaction, first: version, last: version });
+      if (isExternal && !accessByKey.has(key))
+        accessByKey.set(key, { transaction, first: version, last: version });
     }
     for (const version of footprints.writesOf(transaction)) {
       const key = footprints.keyOf[version];
-      touchByKey.set(key, { transaction, first: touchByKey.get(key)?.first ?? version, last: version });
+      accessByKey.set(key, { transaction, first: accessByKey.get(key)?.first ?? version, last: version });
     }
-    for (const [key, touch] of touchByKey) {
-      addTo(byKey, key, touch);
-    }
+    for (const [key, access] of accessByKey) addTo(byKey, key, access);
   }
   return byKey.values();
 }
@@ -139,9 +142,9 @@ function firstStepsOf({ firstStep, endStep, steps }: Transactions, transaction: 
 
 type AddPair = (earlier: number, later: number) => void;
 
-function addSessions(transactions: Transactions, touches: readonly Touch[], add: AddPair): void {
+function addSessions(transactions: Transactions, accesses: readonly KeyAccess[], add: AddPair): void {
   const latest = new Map<number, number>();
-  for (const { transaction, first, last } of touches) {
+  for (const { transaction, first, last } of accesses) {
     const process = transactions.process.at(transaction);
     const before = latest.get(process);
     if (before !== undefined) add(before, first);
@@ -153,36 +156,31 @@ function addSessions(transactions: Transactions, touches: readonly Touch[], add:
  * Orders versions by real time. Each transaction needs pairs only with the latest ones that had returned before it
  * began. The pairs with earlier transactions follow by transitivity.
  */
-function addRealTime(transactions: Transactions, touches: readonly Touch[], add: AddPair): void {
+function addRealTime(transactions: Transactions, accesses: readonly KeyAccess[], add: AddPair): void {
   const { process, returned } = transactions;
-  let frontier: Touch[] = [];
-  const open: Touch[] = [];
-  for (const touch of touches) {
-    const now = transactions.began(touch.transaction);
+  /** The accesses that have returned, without those that precede another one of them. */
+  let frontier: KeyAccess[] = [];
+  const open: KeyAccess[] = [];
+  for (const access of accesses) {
+    const now = transactions.began(access.transaction);
     const justReturned = open.filter(({ transaction }) => returned.at(transaction) < now);
-    for (const returnedTouch of justReturned) open.splice(open.indexOf(returnedTouch), 1);
-    const lastInvoked = Math.max(
-      ...justReturned.map(({ transaction }) => transactions.began(transaction)),
-      -1,
-    );
-    // A transaction that returned before one of these began precedes that one, so it needs no pairs of its own any
-    // more.
-    frontier = [
-      ...frontier.filter(({ transaction }) => returned.at(transaction) >= lastInvoked),
-      ...justReturned,
-    ];
-    for (const { last } of frontier) add(last, touch.first);
+    for (const finished of justReturned) {
+      open.splice(open.indexOf(finished), 1);
+      const began = transactions.began(finished.transaction);
+      frontier = frontier.filter(({ transaction }) => returned.at(transaction) >= began);
+    }
+    frontier = [...frontier, ...justReturned];
+    for (const { last } of frontier) add(last, access.first);
     // With a coarse clock, the process's previous transaction may still count as open.
     const sameProcess = open.findLast(
-      ({ transaction }) => process.at(transaction) === process.at(touch.transaction),
+      ({ transaction }) => process.at(transaction) === process.at(access.transaction),
     );
-    if (sameProcess !== undefined) add(sameProcess.last, touch.first);
-    if (returned.at(touch.transaction) !== NEVER) open.push(touch);
+    if (sameProcess !== undefined) add(sameProcess.last, access.first);
+    if (returned.at(access.transaction) !== NEVER) open.push(access);
   }
 }
 
-/** The pairs, without those that are part of a contradiction. Contradictions are added to the findings. */
-function withoutContradictions(
+function reportAndDropContradictions(
   { findings, keys }: Transactions,
   { versions, keyOf }: Footprints,
   pairs: readonly VersionPair[],
@@ -203,5 +201,3 @@ function withoutContradictions(
   }
   return pairs.filter(([earlier, later]) => !contradictory.has(earlier) || !contradictory.has(later));
 }
-
-const SHOWN_MAX = 8;

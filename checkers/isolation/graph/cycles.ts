@@ -58,14 +58,7 @@ export function cyclicPart(
     }
     starts[newNode + 1] = edges.length;
   }
-  return {
-    nodes: original.length,
-    starts,
-    edges: edges.values,
-    original,
-    component,
-    transactions,
-  };
+  return { nodes: original.length, starts, edges: edges.values, original, component, transactions };
 }
 
 /** The whole graph, for histories in which a cycle may be hidden anywhere. */
@@ -79,7 +72,7 @@ export class CycleSearch {
   readonly #part: CyclicPart;
   /** For each place, the last search that reached it, and the place and kind of edge that it came by. */
   readonly #reached: Int32Array;
-  readonly #from: Int32Array;
+  readonly #previous: Int32Array;
   readonly #edgeKind: Int32Array;
   readonly #queue: Int32Array;
   #searches = 0;
@@ -91,7 +84,7 @@ export class CycleSearch {
     // Rules have at most two states.
     const size = 2 * part.nodes;
     this.#reached = new Int32Array(size);
-    this.#from = new Int32Array(size);
+    this.#previous = new Int32Array(size);
     this.#edgeKind = new Int32Array(size);
     this.#queue = new Int32Array(size);
     this.#workLeft = work;
@@ -103,19 +96,17 @@ export class CycleSearch {
   }
 
   /**
-   * A short cycle in a component that was found by `rules`. It begins with an edge of the kind `first`. Undefined if
-   * there is none, or if the work reached its limit.
-   *
-   * @param rest rules for the other edges
+   * A short cycle in a component that was found by `rules`. It begins with an edge of the kind `firstKind`, and its
+   * other edges follow `restRules`. Undefined if there is none, or if the work reached its limit.
    */
-  findIn(component: Int32Array, rules: Rules, first: number, rest = rules): Cycle | undefined {
+  findIn(component: Int32Array, rules: Rules, firstKind: number, restRules = rules): Cycle | undefined {
     // Most components have a cycle of a few transactions. Looking for these everywhere first costs little.
     for (const limit of CYCLE_LENGTH_LIMITS) {
-      const roundEnd = limit === Infinity ? 0 : this.#workLeft - ROUND_WORK_MAX;
-      for (const { node, edge } of this.#edgesOfKind(component, rules, first)) {
-        const cycle = this.through(node, edge, rest, limit);
+      const workLeftAtEnd = limit === Infinity ? 0 : this.#workLeft - ROUND_WORK_MAX;
+      for (const { node, edge } of this.#edgesOfKind(component, rules, firstKind)) {
+        const cycle = this.through(node, edge, restRules, limit);
         if (cycle !== undefined) return cycle;
-        if (this.#workLeft <= roundEnd) break;
+        if (this.#workLeft <= workLeftAtEnd) break;
       }
     }
     return undefined;
@@ -143,6 +134,7 @@ export class CycleSearch {
    */
   through(node: number, edge: number, rules: Rules, limit = Infinity): Cycle | undefined {
     const { starts, edges } = this.#part;
+    // A place is `node * states + state`. Most rules have one state, and this hot loop then skips the divisions.
     const states = rules.allowed.length;
     const kind = kindOf(edge);
     const search = ++this.#searches;
@@ -150,7 +142,7 @@ export class CycleSearch {
     const enter = (place: number, from: number, edgeKind: number): void => {
       if (this.#reached[place] === search) return;
       this.#reached[place] = search;
-      this.#from[place] = from;
+      this.#previous[place] = from;
       this.#edgeKind[place] = edgeKind;
       this.#queue[end++] = place;
     };
@@ -188,7 +180,7 @@ export class CycleSearch {
   #traceCycle(node: number, last: number, states: number): Cycle {
     const { original, transactions } = this.#part;
     const steps: { node: number; kind: number }[] = [];
-    for (let place = last; place !== NONE; place = this.#from[place]) {
+    for (let place = last; place !== NONE; place = this.#previous[place]) {
       steps.push({ node: Math.floor(place / states), kind: this.#edgeKind[place] });
     }
     const cycle: Dependency[] = [];

@@ -58,10 +58,7 @@ function addVersions(graph: GraphBuilder, transactions: Transactions, versions: 
     for (let version = ordered[key] - 2; version >= first[key]; version--) {
       nextWriter[version] = writer[version + 1] === NO_WRITER ? nextWriter[version + 1] : writer[version + 1];
     }
-    /** The writers of versions whose order is unknown. */
-    const unordered = [...writer.subarray(ordered[key], first[key + 1])].filter(
-      (transaction) => transaction !== NO_WRITER,
-    );
+    const unordered = [...writer.subarray(ordered[key], first[key + 1])].filter((id) => id !== NO_WRITER);
     if (unordered.length > 0) order.add(unordered);
     addReads(graph, versions, key, { latestWriter, nextWriter, unordered });
   }
@@ -87,14 +84,15 @@ class WriteOrder {
     const isSure = this.latest === this.#committed;
     if (this.latest !== NO_WRITER) this.#graph.addAll([this.latest], writers, isSure ? WW : WW_UNSURE);
     if (!isSure && this.#committed !== NO_WRITER) this.#graph.addAll([this.#committed], writers, WW);
-    [this.latest] = writers;
+    this.latest = writers[0];
     if (returned.at(this.latest) !== NEVER) this.#committed = this.latest;
   }
 }
 
-interface Neighbours {
+interface KeyWriters {
   readonly latestWriter: Int32Array;
   readonly nextWriter: Int32Array;
+  /** The writers of versions whose order is unknown. */
   readonly unordered: readonly number[];
 }
 
@@ -102,11 +100,11 @@ function addReads(
   graph: GraphBuilder,
   { ordered, writer, firstRead, reader, seen }: Versions,
   key: number,
-  { latestWriter, nextWriter, unordered }: Neighbours,
+  { latestWriter, nextWriter, unordered }: KeyWriters,
 ): void {
-  // Readers of the last ordered version precede all unordered writers. The readers of unordered versions are collected.
+  // Readers of the last ordered version precede all unordered writers.
   const lastOrderedReaders: number[] = [];
-  const readers = new Map<number, number[]>();
+  const unorderedReaders = new Map<number, number[]>();
   for (let read = firstRead[key]; read < firstRead[key + 1]; read++) {
     const transaction = reader[read];
     const version = seen[read];
@@ -115,14 +113,13 @@ function addReads(
     if (source !== NO_WRITER) graph.add(source, transaction, WR);
     if (isOrdered && nextWriter[version] !== NO_WRITER) graph.add(transaction, nextWriter[version], RW);
     else if (unordered.length > 0) {
-      const others = isOrdered ? lastOrderedReaders : (readers.get(version) ?? []);
-      if (!isOrdered) readers.set(version, others);
+      const readers = isOrdered ? lastOrderedReaders : unorderedReaders.getOrInsert(version, []);
       // A transaction may read a version several times, one after another.
-      if (others.at(-1) !== transaction) others.push(transaction);
+      if (readers.at(-1) !== transaction) readers.push(transaction);
     }
   }
   graph.addAll(lastOrderedReaders, unordered, RW);
-  if (readers.size > 0) addReplacements(graph, new Set(unordered), readers);
+  if (unorderedReaders.size > 0) addReplacements(graph, new Set(unordered), unorderedReaders);
 }
 
 /** A transaction that read a version and wrote the key replaced that version, so it comes after all its readers. */
@@ -157,19 +154,19 @@ function addSessions(graph: GraphBuilder, transactions: Transactions): void {
 function addRealTime(graph: GraphBuilder, transactions: Transactions): void {
   let junction = NONE;
   let returned: number[] = [];
-  for (const event of eventsOf(transactions)) {
-    if (event === 0) continue;
-    if (event < 0) {
-      returned.push(-event - 1);
+  for (const event of indexEvents(transactions)) {
+    if (event === NO_EVENT) continue;
+    if (isReturn(event)) {
+      returned.push(transactionOf(event));
       continue;
     }
-    const invoked = event - 1;
+    const invoked = transactionOf(event);
+    const began = transactions.began(invoked);
     // With a coarse clock, a return can come first in the history without being earlier in time. It then waits for the
     // next junction.
-    if (returned.length > 0 && transactions.returned.at(returned[0]) < transactions.began(invoked)) {
+    if (returned.length > 0 && transactions.returned.at(returned[0]) < began) {
       const next = graph.addJunction();
       if (junction !== NONE) graph.add(junction, next, ONWARD);
-      const began = transactions.began(invoked);
       const tied: number[] = [];
       for (const transaction of returned) {
         if (transactions.returned.at(transaction) < began) graph.add(transaction, next, REAL_TIME);
@@ -182,8 +179,15 @@ function addRealTime(graph: GraphBuilder, transactions: Transactions): void {
   }
 }
 
-/** For each history index: transaction + 1 for an invocation, -(transaction + 1) for a return, otherwise 0. */
-function eventsOf(transactions: Transactions): Int32Array {
+/** An event is one integer, so that a history needs no objects: positive for an invocation, negative for a return. */
+const NO_EVENT = 0;
+const invocationOf = (transaction: number): number => transaction + 1;
+const returnOf = (transaction: number): number => -(transaction + 1);
+const isReturn = (event: number): boolean => event < 0;
+const transactionOf = (event: number): number => Math.abs(event) - 1;
+
+/** The event at each index of the history. */
+function indexEvents(transactions: Transactions): Int32Array {
   const { invoked, returned, length } = transactions;
   let last = 0;
   for (const column of [invoked, returned]) {
@@ -195,8 +199,8 @@ function eventsOf(transactions: Transactions): Int32Array {
   const events = new Int32Array(last + 1);
   for (let transaction = 0; transaction < length; transaction++) {
     if (!transactions.tookEffect(transaction)) continue;
-    events[invoked.at(transaction)] = transaction + 1;
-    if (returned.at(transaction) !== NEVER) events[returned.at(transaction)] = -(transaction + 1);
+    events[invoked.at(transaction)] = invocationOf(transaction);
+    if (returned.at(transaction) !== NEVER) events[returned.at(transaction)] = returnOf(transaction);
   }
   return events;
 }

@@ -20,7 +20,7 @@ import { AMBIGUOUS_MAX } from '../versions/predicate-reads.ts';
 import { Predicates } from '../versions/predicates.ts';
 import { nameOfKey } from '../versions/read-findings.ts';
 import { PredicateSources } from './predicate-sources.ts';
-import { findSerialObstacle } from './serial-order.ts';
+import { SerialSearch } from './serial-order.ts';
 import { Sources, type Choices, type Sighting } from './sources.ts';
 
 /** The steps that all checks may have together: for each requested level, and for all other levels. */
@@ -44,37 +44,41 @@ export function decideRepeated(
   const { transactions, contents } = recorded;
   const { assume, question, othersMs, remainingMs } = inquiry;
   const verdicts = new Map([...withoutAmbiguousReads].filter(([, valid]) => valid === false));
-  const stuckAt = findSerialObstacle(recorded, init, remainingMs);
-  if (stuckAt === undefined && verdicts.size === 0 && assume.transactionOrder === undefined)
+  const stuckAt = new SerialSearch(recorded, init).findObstacle(remainingMs);
+  const isSerial = stuckAt === undefined;
+  if (isSerial && verdicts.size === 0 && assume.transactionOrder === undefined)
     return new Map(levels.map((level) => [level, true]));
   // Lists whose reads disagree have no places that all reads share.
-  const isForked = transactions.findings.kinds.some(({ name }) => name === 'incompatible-order');
-  if (isForked || transactions.steps.key.length > HISTORY_STEPS_MAX) return verdicts;
+  const hasIncompatibleReads = transactions.findings.kinds.some(({ name }) => name === 'incompatible-order');
+  if (hasIncompatibleReads || transactions.steps.key.length > HISTORY_STEPS_MAX) return verdicts;
   const hasPredicates = contents instanceof Predicates;
-  if (hasPredicates && contents.reads.ambiguous.length === AMBIGUOUS_MAX) return verdicts;
+  const hasDroppedReads = hasPredicates && contents.reads.ambiguous.length === AMBIGUOUS_MAX;
+  if (hasDroppedReads) return verdicts;
   const sources = hasPredicates ? new PredicateSources(recorded, contents) : new Sources(recorded, init);
   const search = new SourceSearch(sources, inquiry, stuckAt);
-  const culprits = new Map<Level, readonly Sighting[]>();
+  const unexplainedReads = new Map<Level, readonly Sighting[]>();
   const decide = (level: Level, budget: Budget): void => {
     if (verdicts.has(level)) return;
     const valid = search.decide(level, budget);
     if (valid === 'unknown') return;
     for (const settled of valid ? weakerThan(level) : strongerThan(level))
       if (!verdicts.has(settled)) verdicts.set(settled, valid);
-    if (!valid) culprits.set(level, search.culprits);
+    if (!valid) unexplainedReads.set(level, search.unexplainedReads);
   };
   for (const level of question.asked) decide(level, { work: WORK.asked, remainingMs });
   const shared = { work: WORK.others, remainingMs: limitTo(othersMs ?? Infinity, remainingMs) };
   for (const level of levelsOf(inquiry).toReversed()) decide(level, shared);
-  for (const level of weakestOf([...culprits.keys()])) addFinding(recorded, level, culprits.get(level) ?? []);
+  for (const level of weakestOf([...unexplainedReads.keys()]))
+    addFinding(recorded, level, unexplainedReads.get(level) ?? []);
   return verdicts;
 }
 
-function addFinding({ transactions }: Recorded, level: Level, culprits: readonly Sighting[]): void {
+function addFinding({ transactions }: Recorded, level: Level, unexplainedReads: readonly Sighting[]): void {
   const { steps, keys, findings } = transactions;
-  const shown = culprits.slice(0, READS_SHOWN);
+  const shown = unexplainedReads.slice(0, READS_SHOWN);
   const readers = shown.map(({ step }) => steps.transaction.at(step));
   const writes = shown.flatMap(({ step, writes: candidates }) => {
+    // A negative number stands for the initial value, which has no writer.
     const nearest = candidates
       .filter((write) => write >= 0)
       .sort((a, b) => Math.abs(a - step) - Math.abs(b - step));
@@ -100,42 +104,47 @@ class SourceSearch {
   readonly #sources: Choices;
   readonly #inquiry: Inquiry;
   /** The ambiguous reads. One for which no source fitted moves to the front, so that its cause is found early. */
-  #agenda: readonly Sighting[];
-  #failed = new Set<Sighting>();
+  #readOrder: readonly Sighting[];
+  #unexplained = new Set<Sighting>();
 
-  /** `suspect` is the transaction at which the search for a serial order got stuck. Its reads are tried first. */
-  constructor(sources: Choices, inquiry: Inquiry, suspect: number | undefined) {
-    const isSuspect = ({ step }: Sighting): number =>
-      Number(inquiry.transactions.steps.transaction.at(step) === suspect);
+  /** `stuckAt` is the transaction at which the search for a serial order got stuck. Its reads are tried first. */
+  constructor(sources: Choices, inquiry: Inquiry, stuckAt: number | undefined) {
+    const priority = ({ step }: Sighting): number =>
+      Number(inquiry.transactions.steps.transaction.at(step) === stuckAt);
     this.#sources = sources;
     this.#inquiry = inquiry;
-    this.#agenda = sources.ambiguous.toSorted((a, b) => isSuspect(b) - isSuspect(a));
+    this.#readOrder = sources.ambiguous.toSorted((a, b) => priority(b) - priority(a));
   }
 
   /** The reads for which no source fitted in the latest search. */
-  get culprits(): readonly Sighting[] {
-    return this.#agenda.filter((sighting) => this.#failed.has(sighting));
+  get unexplainedReads(): readonly Sighting[] {
+    return this.#readOrder.filter((sighting) => this.#unexplained.has(sighting));
   }
 
   decide(level: Level, budget: Budget): Validity {
     if (isSpent(budget)) return 'unknown';
+    this.#unexplained = new Set();
+    if (this.#tryLikeliestSources(level, budget)) return true;
+    return this.#chooseRemaining(level, budget, this.#check(level, budget));
+  }
+
+  /** Whether the likeliest source of each read satisfies the level, as it often does for a weak one. */
+  #tryLikeliestSources(level: Level, budget: Budget): boolean {
     const { ambiguous } = this.#sources;
-    this.#failed = new Set();
-    // The likeliest sources often satisfy a weak level.
     for (const sighting of ambiguous) {
       if (isSpent(budget)) break;
       budget.work -= CANDIDATE_COST * sighting.writes.length;
       sighting.source = this.#sources.listCandidates(sighting).at(0);
     }
-    const isGuessed =
+    const holds =
       ambiguous.every(({ source }) => source !== undefined) && this.#check(level, budget) === true;
     for (const sighting of ambiguous) sighting.source = undefined;
-    return isGuessed || this.#chooseRemaining(level, budget, this.#check(level, budget));
+    return holds;
   }
 
   /** Chooses the remaining sources. `soFar` is the verdict on those that are chosen. */
   #chooseRemaining(level: Level, budget: Budget, soFar: Validity): Validity {
-    const next = this.#agenda.find(({ source }) => source === undefined);
+    const next = this.#readOrder.find(({ source }) => source === undefined);
     if (soFar === false || next === undefined) return soFar;
     let valid: Validity = false;
     let someSourceFits = false;
@@ -150,11 +159,12 @@ class SourceSearch {
       someSourceFits ||= fits !== false;
     }
     if (someSourceFits) return valid;
-    this.#agenda = [next, ...this.#agenda.filter((other) => other !== next)];
-    this.#failed.add(next);
+    this.#readOrder = [next, ...this.#readOrder.filter((other) => other !== next)];
+    this.#unexplained.add(next);
     return false;
   }
 
+  /** Checks the history with the sources that are set in the sightings. Reads without a source are left out. */
   #check(level: Level, budget: Budget): Validity {
     const { transactions, versions } = this.#sources.resolve();
     const footprints = new Footprints(versions, transactions.length);

@@ -51,7 +51,7 @@ class Store {
   }
 
   /** Returns false, and changes nothing, if a read would return another value than it did. */
-  run(transaction: number): boolean {
+  tryRun(transaction: number): boolean {
     const { transactions, contents, kind } = this.#recorded;
     const { steps, firstStep, endStep } = transactions;
     this.hash += hashTransaction(transaction);
@@ -81,14 +81,17 @@ class Store {
     const search = predicateReadAt(this.#recorded, step);
     if (search !== undefined)
       return this.#keys.every(({ values }, key) => agrees(search, key, values.at(-1) ?? null));
-    if (!(contents instanceof Lists))
-      return isWrite || equal(value, written.length === 0 ? this.#init : written[written.length - 1]);
+    if (!(contents instanceof Lists)) {
+      const current = written.length === 0 ? this.#init : written[written.length - 1];
+      return isWrite || equal(value, current);
+    }
     if (!isWrite) return equal(value, written);
     // Comparing with the longest read rules out a wrong order of appends long before that read runs.
     const { longest } = contents.states[steps.key.at(step)];
     return written.length >= longest.length || equal(value, longest[written.length]);
   }
 
+  /** Undoes the transaction's steps before `end`. */
   undo(transaction: number, end = this.#recorded.transactions.endStep.at(transaction)): void {
     const { steps, firstStep } = this.#recorded.transactions;
     this.hash -= hashTransaction(transaction);
@@ -106,11 +109,11 @@ interface Frame {
   /** The committed transactions that can come next, in order of completion. */
   readonly open: readonly number[];
   /** The first transaction that must wait for an open one. */
-  readonly next: number;
+  readonly firstWaiting: number;
   readonly candidates: Iterator<number, undefined>;
 }
 
-class SerialSearch {
+export class SerialSearch {
   readonly #recorded: Recorded;
   readonly #store: Store;
   /** The writing steps of crashed transactions, by key. */
@@ -136,7 +139,8 @@ class SerialSearch {
     return open.some((other) => other < candidate && process.at(other) === process.at(candidate));
   }
 
-  run(remainingMs: () => number): number | undefined {
+  /** Returns undefined if there is a serial order. Otherwise, the transaction that the search did not get past. */
+  findObstacle(remainingMs: () => number): number | undefined {
     const { returned } = this.#recorded.transactions;
     const store = this.#store;
     const seen = new Set<number>();
@@ -146,7 +150,7 @@ class SerialSearch {
     let [obstacle] = frames[0].open;
     for (let round = 1; this.#triesLeft > 0 && seen.size < REMEMBERED_MAX; round++) {
       this.#triesLeft--;
-      const { open, next, candidates } = frames[order.length];
+      const { open, firstWaiting, candidates } = frames[order.length];
       // The crashed transactions that are left had no effect.
       if (open.length === 0) return undefined;
       if (returned.at(open[0]) > returned.at(obstacle)) obstacle = open[0];
@@ -161,7 +165,7 @@ class SerialSearch {
         continue;
       }
       if (this.#mustWait(candidate, open)) continue;
-      const hasRun = store.run(candidate);
+      const hasRun = store.tryRun(candidate);
       if (!hasRun) continue;
       if (seen.has(store.hash)) {
         store.undo(candidate);
@@ -171,34 +175,37 @@ class SerialSearch {
       order.push(candidate);
       this.#isPlaced[candidate] = 1;
       const stillOpen = open.filter((other) => other !== candidate);
-      frames.push(this.#makeFrame(stillOpen, next));
+      frames.push(this.#makeFrame(stillOpen, firstWaiting));
     }
     return obstacle;
   }
 
+  /** Adds to `open` the committed transactions, from `from` on, that began before the first open one returned. */
   #makeFrame(open: number[], from: number): Frame {
     const { transactions } = this.#recorded;
     const { returned, length } = transactions;
-    let next = from;
-    for (; next < length && (open.length === 0 || transactions.began(next) < returned.at(open[0])); next++) {
-      const end = returned.at(next);
+    const canComeNext = (transaction: number): boolean =>
+      open.length === 0 || transactions.began(transaction) < returned.at(open[0]);
+    let firstWaiting = from;
+    for (; firstWaiting < length && canComeNext(firstWaiting); firstWaiting++) {
+      const end = returned.at(firstWaiting);
       if (end !== ABORTED && end !== NEVER)
-        open.splice(open.findLastIndex((other) => returned.at(other) < end) + 1, 0, next);
+        open.splice(open.findLastIndex((other) => returned.at(other) < end) + 1, 0, firstWaiting);
     }
     // Charging for each copy of `open` bounds the memory too.
     this.#triesLeft -= open.length;
-    return { open, next, candidates: this.#listCandidates(open, next) };
+    return { open, firstWaiting, candidates: this.#listCandidates(open, firstWaiting) };
   }
 
   /** A crashed transaction stays possible for ever, so it is tried only if an open one may need one of its writes. */
-  *#listCandidates(open: readonly number[], next: number): Generator<number, undefined> {
+  *#listCandidates(open: readonly number[], firstWaiting: number): Generator<number, undefined> {
     const { steps, firstStep, endStep } = this.#recorded.transactions;
     yield* open;
     for (const reader of open) {
       for (let step = firstStep.at(reader); step < endStep.at(reader); step++) {
         yield* this.#listCrashedWrites(step)
           .map((write) => steps.transaction.at(write))
-          .filter((writer) => writer < next && this.#isPlaced[writer] === 0);
+          .filter((writer) => writer < firstWaiting && this.#isPlaced[writer] === 0);
       }
     }
   }
@@ -219,13 +226,4 @@ class SerialSearch {
       (write) => steps.f.at(step) === READ && equal(contents.valueOf(step), contents.valueOf(write)),
     );
   }
-}
-
-/** Returns undefined if there is a serial order. Otherwise, the transaction that the search did not get past. */
-export function findSerialObstacle(
-  recorded: Recorded,
-  init: Json,
-  remainingMs: () => number,
-): number | undefined {
-  return new SerialSearch(recorded, init).run(remainingMs);
 }

@@ -9,7 +9,7 @@
  * choices about unrelated transactions.
  */
 import { Ints } from '../columns.ts';
-import { ASSUMED, type Polygraph } from './polygraph.ts';
+import { ASSUMED, choicesIn, isChoice, type Polygraph } from './polygraph.ts';
 
 /** Choices of which at least one must hold. */
 export interface Clause {
@@ -23,13 +23,15 @@ export interface Clause {
 
 const NONE = -1;
 
+/** The pair of runs with the number n has the choices 2n and 2n + 1, one for each order. */
+export const firstChoiceOf = (pair: number): number => 2 * pair;
+export const pairOf = (choice: number): number => choice >> 1;
+export const opposite = (choice: number): number => choice ^ 1;
+
 export class Choices {
   readonly #polygraph: Polygraph;
-  /**
-   * The number of each pair of runs that has come up. Its two choices are this number and the next one, so that
-   * `choice ^ 1` is the opposite of a choice.
-   */
-  readonly #numbers = new Map<number, number>();
+  /** The first choice of each pair of runs that has come up. */
+  readonly #firstChoices = new Map<number, number>();
   /** For each choice, the run that comes first. */
   readonly #earlier = new Ints();
   /** The choices made so far, in order. `#edges` has the number of edges in the graph before each. */
@@ -37,11 +39,9 @@ export class Choices {
   readonly #edges = new Ints();
   /** The positions of the free choices in `#made`. The other choices follow from the free ones. */
   readonly #decisions: number[] = [];
-  /**
-   * For each choice that was made, its decision level: the latest free choice that it depends on, counted from 1.
-   * Otherwise NONE.
-   */
+  /** The decision level of each choice: the latest free choice that it depends on, from 1 on. NONE if not made. */
   readonly #level = new Ints();
+  /** The clause that forced each choice. A free choice has none. */
   readonly #reason: (Clause | undefined)[] = [];
   readonly #watching: Clause[][] = [];
   /** For each choice, the learned unit clause that forces it, if there is one. */
@@ -60,25 +60,26 @@ export class Choices {
   }
 
   /** The choice that puts `run` before `later`. */
-  of(run: number, later: number): number {
+  ordering(run: number, later: number): number {
     const low = Math.min(run, later);
     const high = Math.max(run, later);
     const pair = low * this.#polygraph.runs.key.length + high;
-    let number = this.#numbers.get(pair);
-    if (number === undefined) {
-      number = this.#earlier.push(low);
+    let lowFirst = this.#firstChoices.get(pair);
+    if (lowFirst === undefined) {
+      lowFirst = this.#earlier.push(low);
       this.#earlier.push(high);
-      this.#numbers.set(pair, number);
-      for (const choice of [number, number + 1]) {
+      this.#firstChoices.set(pair, lowFirst);
+      for (const choice of [lowFirst, opposite(lowFirst)]) {
         this.#level.push(NONE);
         this.#watching[choice] = [];
       }
     }
-    return run < later ? number : number + 1;
+    return run < later ? lowFirst : opposite(lowFirst);
   }
 
-  earlier(choice: number): number {
-    return this.#earlier.at(choice);
+  /** The two runs, in the order that the choice gives them. */
+  runsOf(choice: number): readonly [run: number, later: number] {
+    return [this.#earlier.at(choice), this.#earlier.at(opposite(choice))];
   }
 
   /** Makes a free choice. Returns the conflicting clause, if there is one. */
@@ -97,31 +98,38 @@ export class Choices {
     if (clause !== contradiction) this.#keep(clause);
     // All choices of the clause are false. After the undo, the one with the highest level is open again, so the clause
     // forces it.
-    const conclusion = clause.choices.reduce((latest, choice) => {
-      return this.#level.at(choice ^ 1) > this.#level.at(latest ^ 1) ? choice : latest;
-    });
-    for (const choice of this.#undo(this.#level.at(conclusion ^ 1))) {
+    const conclusion = clause.choices.reduce((latest, choice) =>
+      this.#falseLevel(choice) > this.#falseLevel(latest) ? choice : latest,
+    );
+    // Undone choices that do not depend on that level still hold, and are made again.
+    for (const choice of this.#undo(this.#falseLevel(conclusion))) {
       const next = this.#make(choice, this.#reason[choice]);
       if (next !== undefined) return next;
     }
     return this.#make(conclusion, clause) ?? this.#propagate();
   }
 
+  /** The decision level at which the choice became false. NONE if it is not false. */
+  #falseLevel(choice: number): number {
+    return this.#level.at(opposite(choice));
+  }
+
+  /** Makes a choice and adds its edges. Returns the conflicting clause, if there is one. */
   #make(choice: number, reason: Clause | undefined): Clause | undefined {
     const { graph } = this.#polygraph;
     // A forced choice has the highest level among the choices that force it.
     let level = reason === undefined ? this.#decisions.length : 0;
     for (const other of reason?.choices ?? []) {
-      if (other !== choice) level = Math.max(level, this.#level.at(other ^ 1));
+      if (other !== choice) level = Math.max(level, this.#falseLevel(other));
     }
     this.#made.push(choice);
     this.#edges.push(graph.edges);
     this.#level.set(choice, level);
     this.#reason[choice] = level === 0 && reason !== undefined ? this.#toUnitClause(choice, reason) : reason;
-    const opposite = this.#unitClause[choice ^ 1];
-    if (opposite !== undefined) return opposite;
-    const run = this.earlier(choice);
-    const later = this.earlier(choice ^ 1);
+    const conflict = this.#unitClause[opposite(choice)];
+    if (conflict !== undefined) return conflict;
+    const run = this.#earlier.at(choice);
+    const later = this.#earlier.at(opposite(choice));
     return this.#polygraph.order(run, later, choice) ? undefined : this.#conflictClause(choice, run, later);
   }
 
@@ -131,12 +139,11 @@ export class Choices {
     // Edges that always hold cost nothing, so the shortest cycle gives the shortest clause.
     const isFree = (edge: number): boolean => {
       const label = graph.label(edge);
-      return label < 0 ? label !== ASSUMED : this.#level.at(label) === 0;
+      return isChoice(label) ? this.#level.at(label) === 0 : label !== ASSUMED;
     };
     const cycle = this.#polygraph.cycle(run, later, choice, isFree);
     if (cycle === undefined) throw new Error('a rejected write order must create a dependency cycle');
-    const chosen = new Set(cycle.map(({ label }) => label).filter((label) => label >= 0));
-    const choices = [...chosen].map((made) => made ^ 1);
+    const choices = [...choicesIn(cycle)].map(opposite);
     const clause = { choices, sources: [], assumed: this.#polygraph.assumedIn(cycle) };
     if (choices.length === 1) this.#unitClause[choices[0]] = clause;
     return clause;
@@ -150,11 +157,9 @@ export class Choices {
 
   /** The reasons for the clause's other choices that are false regardless of all free choices. */
   #levelZeroReasons({ choices }: Clause, except = NONE): Clause[] {
-    return choices.flatMap((choice) => {
-      const reason =
-        choice !== except && this.#level.at(choice ^ 1) === 0 ? this.#reason[choice ^ 1] : undefined;
-      return reason ?? [];
-    });
+    return choices
+      .filter((choice) => choice !== except && this.#falseLevel(choice) === 0)
+      .flatMap((choice) => this.#reason[opposite(choice)] ?? []);
   }
 
   /**
@@ -163,7 +168,7 @@ export class Choices {
    */
   #analyse(contradiction: Clause): Clause {
     const conflictLevel = contradiction.choices.reduce(
-      (most, choice) => Math.max(most, this.#level.at(choice ^ 1)),
+      (max, choice) => Math.max(max, this.#falseLevel(choice)),
       0,
     );
     const sources: Clause[] = [];
@@ -172,7 +177,7 @@ export class Choices {
     const include = (clause: Clause, except = NONE): void => {
       sources.push(clause, ...this.#levelZeroReasons(clause, except));
       for (const choice of clause.choices) {
-        const level = choice === except ? 0 : this.#level.at(choice ^ 1);
+        const level = choice === except ? 0 : this.#falseLevel(choice);
         if (level === 0) continue;
         if (level === conflictLevel) atConflictLevel.add(choice);
         else atLowerLevels.add(choice);
@@ -182,7 +187,7 @@ export class Choices {
     for (let place = this.#made.length - 1; atConflictLevel.size > 1; place--) {
       const choice = this.#made.at(place);
       const reason = this.#reason[choice];
-      const isInClause = atConflictLevel.delete(choice ^ 1);
+      const isInClause = atConflictLevel.delete(opposite(choice));
       if (isInClause && reason !== undefined) include(reason, choice);
     }
     if (sources.length === 1) return contradiction;
@@ -213,7 +218,7 @@ export class Choices {
   /** Unit propagation: makes the choices that the learned clauses force. */
   #propagate(): Clause | undefined {
     while (this.#propagated < this.#made.length) {
-      const falsified = this.#made.at(this.#propagated++) ^ 1;
+      const falsified = opposite(this.#made.at(this.#propagated++));
       const watching = this.#watching[falsified];
       const clauses = watching.splice(0);
       for (const [index, clause] of clauses.entries()) {
@@ -226,24 +231,19 @@ export class Choices {
     return undefined;
   }
 
-  /**
-   * Watches another choice of the clause instead of the false one. If there is none, the clause is a unit or a
-   * conflict.
-   */
+  /** Watches another choice instead of the false one. If there is none, the clause is a unit or a conflict. */
   #updateWatch(clause: Clause, falsified: number): Clause | undefined {
     const { choices } = clause;
     // The falsified choice goes to index 1.
     if (choices[0] === falsified) [choices[0], choices[1]] = [choices[1], falsified];
     const [otherWatched] = choices;
     const isSatisfied = this.#level.at(otherWatched) !== NONE;
-    const replacement = choices.findIndex(
-      (choice, index) => index > 1 && this.#level.at(choice ^ 1) === NONE,
-    );
+    const replacement = choices.findIndex((choice, index) => index > 1 && this.#falseLevel(choice) === NONE);
     if (!isSatisfied && replacement !== -1)
       [choices[1], choices[replacement]] = [choices[replacement], falsified];
     this.#watching[choices[1]].push(clause);
     if (isSatisfied || replacement !== -1) return undefined;
-    const isUnit = this.#level.at(otherWatched ^ 1) === NONE;
+    const isUnit = this.#falseLevel(otherWatched) === NONE;
     return isUnit ? this.#make(otherWatched, clause) : clause;
   }
 }

@@ -13,7 +13,7 @@
 import { firstSliceMs, Turns, type Method } from '../../common/turns.ts';
 import { Polygraph } from './polygraph.ts';
 import type { VersionOrderProblem, VersionOrders } from './problem.ts';
-import { explain, forkRefutation, knownCycle } from './refutation.ts';
+import { refutePairs, refuteFork, findKnownCycle } from './refutation.ts';
 import { findRuns, INITIAL, type Runs } from './runs.ts';
 import { Search, type Outcome } from './search.ts';
 import { TIMED_OUT } from '../../../harness/history/time-up.ts';
@@ -39,16 +39,16 @@ export function startOrderSearch(
   if (sizeOf(problem) > SIZE_MAX)
     return () => ({ valid: 'unknown', why: 'the history has too many reads and writes' });
   const runs = findRuns(problem);
-  if ('before' in runs) return () => ({ valid: false, refutation: forkRefutation(problem, runs) });
+  if ('kind' in runs) return () => ({ valid: false, refutation: refuteFork(problem, runs) });
   const polygraph = new Polygraph(problem, runs);
   const sorted = polygraph.sort();
   if (sorted < polygraph.graph.nodes)
-    return () => ({ valid: false, refutation: knownCycle(polygraph, sorted) });
+    return () => ({ valid: false, refutation: findKnownCycle(polygraph, sorted) });
   let found: VersionOrders | undefined;
   const recordOutcome: RecordOutcome = (search, outcome) => {
     found = outcome.valid
       ? { valid: true, orders: ordersOf(problem, runs, search) }
-      : { valid: false, refutation: explain(polygraph, outcome.pairs, remainingMs) };
+      : { valid: false, refutation: refutePairs(polygraph, outcome.pairs, remainingMs) };
   };
   const exempt = new Set<number>();
   const turns = new Turns();

@@ -60,7 +60,7 @@ export class OrderedGraph {
     return this.#label.at(edge);
   }
 
-  /** Adds an edge without regard to the order. */
+  /** Adds an edge without repairing the order. This is for building the graph before `sort`; later, use `insert`. */
   add(from: number, to: number, label: number): void {
     const edge = this.#from.push(from);
     this.#to.push(to);
@@ -121,7 +121,7 @@ export class OrderedGraph {
    */
   path(from: number, to: number, isFree: (edge: number) => boolean): readonly number[] | undefined {
     const search = ++this.#searches;
-    const last = this.place[to];
+    const lastPlace = this.place[to];
     this.#reached[from] = search;
     this.#distance[from] = 0;
     // A 0-1 breadth-first search: a free edge adds its target to the level that is being visited.
@@ -130,10 +130,11 @@ export class OrderedGraph {
       const next: number[] = [];
       for (const node of level) {
         if (node === to) return this.#tracePath(from, to);
+        // A node is queued again when a shorter path to it turns up, and has then been visited already.
         if (this.#distance[node] < length) continue;
         for (let edge = this.#lastOut[node]; edge !== NONE; edge = this.#earlierOut.at(edge)) {
           const after = this.to(edge);
-          if (this.place[after] > last) continue;
+          if (this.place[after] > lastPlace) continue;
           const free = isFree(edge);
           const distance = free ? length : length + 1;
           if (this.#reached[after] === search && this.#distance[after] <= distance) continue;
@@ -163,7 +164,7 @@ export class OrderedGraph {
   /** The places of the nodes that `start` leads to, as far as the place of `end`. Undefined if `end` is one of them. */
   #reachableFrom(start: number, end: number): Int32Array | undefined {
     const search = ++this.#searches;
-    const last = this.place[end];
+    const lastPlace = this.place[end];
     if (start === end) return undefined;
     this.#reached[start] = search;
     const found = [start];
@@ -171,7 +172,7 @@ export class OrderedGraph {
       for (let edge = this.#lastOut[node]; edge !== NONE; edge = this.#earlierOut.at(edge)) {
         const after = this.to(edge);
         if (after === end) return undefined;
-        if (this.#reached[after] === search || this.place[after] > last) continue;
+        if (this.#reached[after] === search || this.place[after] > lastPlace) continue;
         this.#reached[after] = search;
         found.push(after);
       }
@@ -182,13 +183,13 @@ export class OrderedGraph {
   /** The places of the nodes that lead to `end`, as far back as the place of `start`. */
   #leadingTo(end: number, start: number): Int32Array {
     const search = ++this.#searches;
-    const first = this.place[start];
+    const firstPlace = this.place[start];
     this.#reached[end] = search;
     const found = [end];
     for (const node of found) {
       for (let edge = this.#lastIn[node]; edge !== NONE; edge = this.#earlierIn.at(edge)) {
         const before = this.from(edge);
-        if (this.#reached[before] === search || this.place[before] < first) continue;
+        if (this.#reached[before] === search || this.place[before] < firstPlace) continue;
         this.#reached[before] = search;
         found.push(before);
       }

@@ -11,7 +11,7 @@
  * Databases", VLDB 2023), with runs of versions instead of versions. All readers of a run's last version lead to one
  * more node, so that each choice between two runs adds one or two edges, however many transactions read them.
  */
-import { RW, WW, type Dependency, type VersionOrderProblem } from './problem.ts';
+import { ORDER, RW, WW, type Dependency, type VersionOrderProblem } from './problem.ts';
 import { OrderedGraph } from './ordered-graph.ts';
 import { INITIAL, type Runs } from './runs.ts';
 
@@ -22,14 +22,21 @@ import { INITIAL, type Runs } from './runs.ts';
  * INTERNAL         an edge between the moments of one transaction, or to an auxiliary node
  * ASSUMED          an edge that only the assumed order requires
  * KNOWN - kind     a certain edge of the problem, of the kind WW, WR, RW or ORDER
- * KEYED and below  a certain edge that follows from the versions of a key (`labelOf`)
+ * KEYED and below  a certain edge that follows from the versions of a key (`keyedLabel`)
  */
 const INTERNAL = -1;
 export const ASSUMED = -2;
 const KNOWN = -3;
-const KEYED = KNOWN - 4;
+const KEYED = KNOWN - ORDER - 1;
 
 const NONE = -1;
+
+export const isChoice = (label: number): boolean => label >= 0;
+
+/** The choices that added edges of this cycle. */
+export function choicesIn(cycle: readonly LabelledEdge[]): ReadonlySet<number> {
+  return new Set(cycle.map(({ label }) => label).filter(isChoice));
+}
 
 export interface LabelledEdge {
   readonly from: number;
@@ -75,7 +82,8 @@ export class Polygraph {
     this.#firstWriter = new Int32Array(count);
     this.#lastWriter = new Int32Array(count);
     if (forbids !== 'all')
-      for (let txn = 0; txn < transactions; txn++) this.graph.add(nodes + txn, txn, INTERNAL);
+      for (let transaction = 0; transaction < transactions; transaction++)
+        this.graph.add(nodes + transaction, transaction, INTERNAL);
     this.#addKnown();
     if (periods > 0) this.#addPeriods(assumption);
     for (let run = 0; run < count; run++) this.#addRun(run);
@@ -85,10 +93,11 @@ export class Polygraph {
   /** Sorts the moments in a likely order. Returns their number, without those on a cycle or reachable from one. */
   sort(): number {
     const { nodes, transactions, likely, forbids } = this.#problem;
+    // A node with the rank -1 comes as early as its edges allow.
     const rank = new Int32Array(this.graph.nodes).fill(-1);
-    for (let txn = 0; txn < transactions; txn++) {
-      rank[txn] = likely[txn];
-      if (forbids === 'separate-rw') rank[nodes + txn] = likely[txn];
+    for (let transaction = 0; transaction < transactions; transaction++) {
+      rank[transaction] = likely[transaction];
+      if (forbids === 'separate-rw') rank[nodes + transaction] = likely[transaction];
     }
     return this.graph.sort(rank);
   }
@@ -148,24 +157,25 @@ export class Polygraph {
       const length = path?.filter((edge) => !isFree(edge)).length ?? Infinity;
       if (path === undefined || length >= least) continue;
       least = length;
-      shortest = [{ from, to, label: choice }, ...path.map((edge) => this.stepOf(edge))];
+      shortest = [{ from, to, label: choice }, ...path.map((edge) => this.edgeAt(edge))];
     }
     return shortest;
   }
 
-  stepOf(edge: number): LabelledEdge {
+  edgeAt(edge: number): LabelledEdge {
     const { graph } = this;
     return { from: graph.from(edge), to: graph.to(edge), label: graph.label(edge) };
   }
 
-  /** Whether the step reaches no other transaction: it stays in one, or leads to a junction or a group of readers. */
-  isPartial({ to, label }: LabelledEdge): boolean {
+  /** Whether the edge stays within one transaction, or leads to a junction or a group of readers. */
+  reachesNoTransaction({ to, label }: LabelledEdge): boolean {
     return label === INTERNAL || this.#transactionAt(to) === NONE;
   }
 
   /** The transactions whose places in a cycle are only assumed. */
   assumedIn(cycle: readonly LabelledEdge[]): readonly number[] {
     const assumed = cycle.filter(({ label }) => label === ASSUMED);
+    // One end of such an edge is a period, which gives NONE, so the maximum is the transaction at the other end.
     return assumed.map(({ from, to }) => Math.max(this.#transactionAt(from), this.#transactionAt(to)));
   }
 
@@ -179,7 +189,7 @@ export class Polygraph {
     const dependencies: Dependency[] = [];
     let from = this.#transactionAt(steps[0].from);
     for (const step of steps) {
-      if (this.isPartial(step)) continue;
+      if (this.reachesNoTransaction(step)) continue;
       const to = this.#transactionAt(step.to);
       dependencies.push({ from, to, ...this.#decodeLabel(step, runOf) });
       from = to;
@@ -192,7 +202,7 @@ export class Polygraph {
     return { earlier: this.#lastWriter[run], later: this.#firstWriter[later] };
   }
 
-  /** The pairs of runs that these transactions wrote or read. */
+  /** The pairs of runs of one key that these transactions wrote or read, without the initial runs. */
   pairsNear(transactions: ReadonlySet<number>): readonly (readonly [run: number, other: number])[] {
     const { key, first, starts, versions } = this.runs;
     const isNear = (run: number): boolean => {
@@ -203,24 +213,22 @@ export class Polygraph {
       });
     };
     const near = [...key.keys()].filter((run) => run !== first[key[run]] && isNear(run));
-    return near.flatMap((run, index) => {
-      const others = near.slice(index + 1);
-      const end = others.findIndex((other) => key[other] !== key[run]);
-      return others.slice(0, end === -1 ? undefined : end).map((other) => [run, other] as const);
-    });
+    return Map.groupBy(near, (run) => key[run])
+      .values()
+      .flatMap((runs) => runs.flatMap((run, at) => runs.slice(at + 1).map((other) => [run, other] as const)))
+      .toArray();
   }
 
   #decodeLabel(
     { from, label }: LabelledEdge,
     runOf: (choice: number) => number,
   ): Pick<Dependency, 'kind' | 'key'> {
-    if (label >= 0) {
+    if (isChoice(label)) {
       const run = runOf(label);
       return { kind: from === this.#lastWriter[run] ? WW : RW, key: this.runs.key[run] };
     }
     if (label > KEYED) return { kind: KNOWN - label };
-    const code = KEYED - label;
-    return { kind: code % 2 === 0 ? WW : RW, key: code >> 1 };
+    return parseKeyedLabel(label);
   }
 
   #transactionAt(node: number): number {
@@ -233,19 +241,19 @@ export class Polygraph {
     return this.#problem.forbids === 'separate-rw';
   }
 
-  #start(txn: number): number {
+  #start(transaction: number): number {
     const { nodes, transactions, forbids } = this.#problem;
-    return forbids === 'all' || txn >= transactions ? txn : nodes + txn;
+    return forbids === 'all' || transaction >= transactions ? transaction : nodes + transaction;
   }
 
-  /**
-   * The edges that put `run` before `later`: from its readers (rw), and from its last writer (ww) if that needs one.
-   */
+  /** The edges that put `run` before `later`: from its readers (rw), and from its last writer (ww) if needed. */
   #edgesBetween(run: number, later: number): readonly (readonly [from: number, to: number])[] {
     const last = this.#lastWriter[run];
     const next = this.#firstWriter[later];
     const exit = this.#exit[run];
-    if (!this.#writersMayNotOverlap || last === NONE) return exit === NONE ? [] : [[exit, next]];
+    // An initial version that no transaction read or replaced constrains nothing.
+    if (exit === NONE) return [];
+    if (!this.#writersMayNotOverlap || last === NONE) return [[exit, next]];
     const writeEdge = [last, this.#start(next)] as const;
     return exit === last ? [writeEdge] : [writeEdge, [exit, next]];
   }
@@ -264,10 +272,10 @@ export class Polygraph {
     const { transactions, likely, earliest = likely } = this.#problem;
     const first = this.#moments + this.runs.key.length;
     for (let node = first + 1; node < this.graph.nodes; node++) this.graph.add(node - 1, node, INTERNAL);
-    for (let txn = 0; txn < transactions; txn++) {
-      if (exempt.has(txn)) continue;
-      this.graph.add(first + Math.floor(earliest[txn] / slack), this.#start(txn), ASSUMED);
-      this.graph.add(txn, first + Math.floor(likely[txn] / slack) + 2, ASSUMED);
+    for (let transaction = 0; transaction < transactions; transaction++) {
+      if (exempt.has(transaction)) continue;
+      this.graph.add(first + Math.floor(earliest[transaction] / slack), this.#start(transaction), ASSUMED);
+      this.graph.add(transaction, first + Math.floor(likely[transaction] / slack) + 2, ASSUMED);
     }
   }
 
@@ -280,7 +288,7 @@ export class Polygraph {
     for (let index = 1; index < versions.length; index++) {
       const next = writers[versions[index]];
       for (const reader of this.#readers(key, versions[index - 1])) {
-        if (reader !== next) this.graph.add(this.#start(reader), next, labelOf(RW, key));
+        if (reader !== next) this.graph.add(this.#start(reader), next, keyedLabel(RW, key));
       }
     }
     const last = versions[versions.length - 1];
@@ -308,12 +316,18 @@ export class Polygraph {
     const { key } = this.runs;
     for (let run = first + 1; run < key.length && key[run] === key[first]; run++) {
       for (const [from, to] of this.#edgesBetween(first, run)) {
-        this.graph.add(from, to, labelOf(from === this.#lastWriter[first] ? WW : RW, key[first]));
+        this.graph.add(from, to, keyedLabel(from === this.#lastWriter[first] ? WW : RW, key[first]));
       }
     }
   }
 }
 
-function labelOf(kind: typeof WW | typeof RW, key: number): number {
+/** Each key has two labels, counted down from KEYED: one for its ww edges, and one for its rw edges. */
+function keyedLabel(kind: typeof WW | typeof RW, key: number): number {
   return KEYED - 2 * key - (kind === WW ? 0 : 1);
+}
+
+function parseKeyedLabel(label: number): Pick<Dependency, 'kind' | 'key'> {
+  const offset = KEYED - label;
+  return { kind: offset % 2 === 0 ? WW : RW, key: Math.floor(offset / 2) };
 }

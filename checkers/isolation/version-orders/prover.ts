@@ -7,7 +7,8 @@
  * order left. So the proof has few nested cases. Cases that are not needed are left out.
  */
 import type { Case, Refutation } from './problem.ts';
-import type { Polygraph } from './polygraph.ts';
+import { firstChoiceOf, opposite, pairOf } from './choices.ts';
+import { choicesIn, type Polygraph } from './polygraph.ts';
 import type { Pair } from './search.ts';
 
 /** A proof that may depend on some choices. */
@@ -20,9 +21,16 @@ export interface Proof {
 }
 
 /** A forced order, with the proof that the opposite one is impossible. */
-interface Conclusion {
+interface ForcedOrder {
   readonly choice: number;
-  readonly opposite: Proof;
+  readonly againstOpposite: Proof;
+}
+
+/** The pairs of one round, by how many of their orders are possible: none, one or both. */
+interface Round {
+  readonly proofs: Proof[];
+  readonly forced: ForcedOrder[];
+  readonly open: number[];
 }
 
 /** Largest number of edges in a proof. A reader would not follow more. */
@@ -30,13 +38,9 @@ const EDGES_MAX = 500;
 /** The most searches for a cycle that one proof may make. */
 const PAIR_CHECKS_MAX = 20_000;
 
-const shorter = (best: Proof | undefined, candidate: Proof): Proof =>
-  best !== undefined && best.edges <= candidate.edges ? best : candidate;
+const shorter = (best: Proof, candidate: Proof): Proof => (best.edges <= candidate.edges ? best : candidate);
 
-/**
- * Builds proofs from these pairs. The number of a choice is twice the index of its pair, plus one if the second run
- * comes first.
- */
+/** Builds proofs from these pairs. Its methods refer to a pair by its index. */
 export class Prover {
   readonly #polygraph: Polygraph;
   readonly #pairs: readonly Pair[];
@@ -51,85 +55,86 @@ export class Prover {
 
   /** Undefined if there is no proof, or if it would be too long or take too long. */
   prove(): Proof | undefined {
-    const proof = this.#proveFrom(this.#pairs.map((_, index) => index));
+    const proof = this.#withTemporaryEdges(() => this.#proveFrom([...this.#pairs.keys()]));
     return proof !== undefined && proof.edges <= EDGES_MAX ? proof : undefined;
   }
 
-  #proveFrom(pairs: readonly number[]): Proof | undefined {
+  /** Removes the edges that `prove` has added, once it returns. */
+  #withTemporaryEdges(prove: () => Proof | undefined): Proof | undefined {
     const { graph } = this.#polygraph;
     const { edges } = graph;
-    const known: Conclusion[] = [];
-    let proof: Proof | undefined;
-    let open = pairs;
-    for (;;) {
-      const round = this.#checkPairs(open);
-      if (round === undefined) break;
-      for (const found of round.proofs) proof = shorter(proof, this.#addNeededCases(found, known));
-      if (proof !== undefined) break;
-      if (round.conclusions.length === 0) {
-        const found = this.#branch(round.open);
-        proof = found && this.#addNeededCases(found, known);
-        break;
-      }
-      // Two conclusions of one round may contradict each other. The next round finds that.
-      const refused: Conclusion[] = [];
-      for (const conclusion of round.conclusions) {
-        const isAdded = this.#order(conclusion.choice);
-        if (isAdded) known.push(conclusion);
-        else refused.push(conclusion);
-      }
-      open = [...refused.map(({ choice }) => choice >> 1), ...round.open];
-    }
+    const proof = prove();
     graph.truncate(edges);
     return proof;
   }
 
-  /** Tries both orders of each pair, to find forced orders and pairs without any. Undefined if that takes too long. */
-  #checkPairs(
-    pairs: readonly number[],
-  ): { proofs: Proof[]; conclusions: Conclusion[]; open: number[] } | undefined {
-    const round = { proofs: [] as Proof[], conclusions: [] as Conclusion[], open: [] as number[] };
+  /** Adds forced orders to the graph, round by round, until a pair has no order left or a case split is needed. */
+  #proveFrom(pairs: readonly number[]): Proof | undefined {
+    const added: ForcedOrder[] = [];
+    let round = this.#checkPairs(pairs);
+    while (round !== undefined) {
+      if (round.proofs.length > 0)
+        return round.proofs.map((proof) => this.#addNeededCases(proof, added)).reduce(shorter);
+      if (round.forced.length === 0) {
+        const proof = this.#branch(round.open);
+        return proof && this.#addNeededCases(proof, added);
+      }
+      // Two forced orders of one round may contradict each other. The next round finds that.
+      const refusedPairs: number[] = [];
+      for (const forced of round.forced) {
+        const isAdded = this.#order(forced.choice);
+        if (isAdded) added.push(forced);
+        else refusedPairs.push(pairOf(forced.choice));
+      }
+      round = this.#checkPairs([...refusedPairs, ...round.open]);
+    }
+    return undefined;
+  }
+
+  /** Tries both orders of each pair. Undefined if that takes too long. */
+  #checkPairs(pairs: readonly number[]): Round | undefined {
+    const round: Round = { proofs: [], forced: [], open: [] };
     for (const pair of pairs) {
       this.#pairChecks++;
       if (this.#pairChecks > PAIR_CHECKS_MAX || this.#remainingMs() <= 0) return undefined;
-      const choice = 2 * pair;
-      const against = this.#cycle(choice);
-      const againstOpposite = this.#cycle(choice + 1);
+      const choice = firstChoiceOf(pair);
+      const against = this.#refuteByCycle(choice);
+      const againstOpposite = this.#refuteByCycle(opposite(choice));
       if (against !== undefined && againstOpposite !== undefined)
         round.proofs.push(this.#split(choice, against, againstOpposite));
-      else if (against !== undefined) round.conclusions.push({ choice: choice + 1, opposite: against });
-      else if (againstOpposite !== undefined) round.conclusions.push({ choice, opposite: againstOpposite });
+      else if (against !== undefined)
+        round.forced.push({ choice: opposite(choice), againstOpposite: against });
+      else if (againstOpposite !== undefined) round.forced.push({ choice, againstOpposite });
       else round.open.push(pair);
     }
     return round;
   }
 
-  /** Adds the cases for the conclusions that a proof needs. */
-  #addNeededCases(proof: Proof, known: readonly Conclusion[]): Proof {
-    return known.reduceRight((rest, { choice, opposite }) => {
-      return rest.needs.has(choice) ? this.#split(choice, rest, opposite) : rest;
+  /** Wraps the proof in a case split for each forced order that it needs, the latest one innermost. */
+  #addNeededCases(proof: Proof, forced: readonly ForcedOrder[]): Proof {
+    return forced.reduceRight((inner, { choice, againstOpposite }) => {
+      return inner.needs.has(choice) ? this.#split(choice, inner, againstOpposite) : inner;
     }, proof);
   }
 
   /** Tries both orders of the first pair. */
   #branch(open: readonly number[]): Proof | undefined {
     if (open.length === 0) return undefined;
-    const choice = 2 * open[0];
+    const choice = firstChoiceOf(open[0]);
     const rest = open.slice(1);
     // A proof that does not need the assumed order holds without a case split.
     const against = this.#assume(choice, rest);
     if (against?.needs.has(choice) !== true) return against;
-    const againstOpposite = this.#assume(choice + 1, rest);
-    if (againstOpposite?.needs.has(choice + 1) !== true) return againstOpposite;
+    const againstOpposite = this.#assume(opposite(choice), rest);
+    if (againstOpposite?.needs.has(opposite(choice)) !== true) return againstOpposite;
     return this.#split(choice, against, againstOpposite);
   }
 
   #assume(choice: number, open: readonly number[]): Proof | undefined {
-    const { edges } = this.#polygraph.graph;
-    this.#order(choice);
-    const proof = this.#proveFrom(open);
-    this.#polygraph.graph.truncate(edges);
-    return proof;
+    return this.#withTemporaryEdges(() => {
+      this.#order(choice);
+      return this.#proveFrom(open);
+    });
   }
 
   #order(choice: number): boolean {
@@ -137,34 +142,34 @@ export class Prover {
   }
 
   #runsOf(choice: number): Pair {
-    const [run, other] = this.#pairs[choice >> 1];
-    return choice % 2 === 0 ? [run, other] : [other, run];
+    const pair = pairOf(choice);
+    const [run, other] = this.#pairs[pair];
+    return choice === firstChoiceOf(pair) ? [run, other] : [other, run];
   }
 
   /** The proof that a choice is impossible, if it closes a cycle. */
-  #cycle(choice: number): Proof | undefined {
+  #refuteByCycle(choice: number): Proof | undefined {
     const polygraph = this.#polygraph;
-    const isFree = (edge: number): boolean => polygraph.isPartial(polygraph.stepOf(edge));
+    const isFree = (edge: number): boolean => polygraph.reachesNoTransaction(polygraph.edgeAt(edge));
     const steps = polygraph.cycle(...this.#runsOf(choice), choice, isFree);
     if (steps === undefined) return undefined;
     const cycle = polygraph.dependencies(steps, (made) => this.#runsOf(made)[0]);
-    const needs = new Set(steps.map(({ label }) => label).filter((label) => label >= 0));
-    return { refutation: { cycle }, needs, edges: cycle.length };
+    return { refutation: { cycle }, needs: choicesIn(steps), edges: cycle.length };
   }
 
   /** Joins the proof that assumes a choice with the proof that assumes its opposite. */
-  #split(choice: number, proof: Proof, opposite: Proof): Proof {
+  #split(choice: number, proof: Proof, againstOpposite: Proof): Proof {
     const caseOf = (made: number, { refutation }: Proof): Case => {
       return { ...this.#polygraph.writersBetween(...this.#runsOf(made)), refutation };
     };
-    const key = this.#polygraph.runs.key[this.#pairs[choice >> 1][0]];
-    const needs = new Set([...proof.needs, ...opposite.needs]);
+    const key = this.#polygraph.runs.key[this.#pairs[pairOf(choice)][0]];
+    const needs = new Set([...proof.needs, ...againstOpposite.needs]);
     needs.delete(choice);
-    needs.delete(choice ^ 1);
+    needs.delete(opposite(choice));
     return {
-      refutation: { key, cases: [caseOf(choice, proof), caseOf(choice ^ 1, opposite)] },
+      refutation: { key, cases: [caseOf(choice, proof), caseOf(opposite(choice), againstOpposite)] },
       needs,
-      edges: proof.edges + opposite.edges,
+      edges: proof.edges + againstOpposite.edges,
     };
   }
 }

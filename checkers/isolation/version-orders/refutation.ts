@@ -21,60 +21,69 @@ import type { Pair } from './search.ts';
 /** Largest number of pairs among which a shorter proof is looked for. */
 const PAIRS_MAX = 1000;
 
-/** A short cycle of the known edges. `sorted` is the number of nodes that are certainly not on one. */
-export function knownCycle(polygraph: Polygraph, sorted: number): Refutation {
+/** A short cycle of the known edges, which must have one. The first `sorted` nodes in the order are not on a cycle. */
+export function findKnownCycle(polygraph: Polygraph, sorted: number): Refutation {
   const { graph } = polygraph;
   const steps = new ConstraintGraph<LabelledEdge>(graph.nodes);
   for (let edge = 0; edge < graph.edges; edge++) {
-    const step = polygraph.stepOf(edge);
+    const step = polygraph.edgeAt(edge);
     if (graph.place[step.from] >= sorted && graph.place[step.to] >= sorted)
       steps.add(step.from, step.to, step);
   }
-  const cycle = steps.cycle({ free: (step) => polygraph.isPartial(step) }) ?? [];
+  const cycle = steps.cycle({ free: (step) => polygraph.reachesNoTransaction(step) }) ?? [];
   return { cycle: polygraph.dependencies(cycle.map(({ reason }) => reason)) };
 }
 
-/** Why no order of versions can have this fork. */
-export function forkRefutation({ keys, forbids }: VersionOrderProblem, fork: Fork): Refutation {
+/** Explains why no order of versions can have this fork. */
+export function refuteFork({ keys, forbids }: VersionOrderProblem, fork: Fork): Refutation {
   const { key } = fork;
   const { writers } = keys[key];
-  if (fork.after.length === 2) {
-    const [a, b] = fork.after.map((version) => writers[version]);
-    // Both transactions read the same version, so each has an anti-dependency on the other.
-    const missed = (from: number, to: number): Dependency => ({ from, to, kind: RW, key });
-    if (forbids === 'all') return { cycle: [missed(a, b), missed(b, a)] };
-    const lost = (earlier: number, later: number): Case => {
-      return {
-        earlier,
-        later,
-        refutation: { cycle: [{ from: earlier, to: later, kind: WW, key }, missed(later, earlier)] },
-      };
-    };
-    return { key, cases: [lost(a, b), lost(b, a)] };
-  }
-  // One transaction read two versions.
-  const reader = writers[fork.after[0]];
-  const [a, b] = fork.before.map((version) => (version === INITIAL ? INITIAL : writers[version]));
-  const replaced = (writer: number): Refutation => {
-    return {
-      cycle: [
-        { from: reader, to: writer, kind: RW, key },
-        { from: writer, to: reader, kind: WR },
-      ],
-    };
-  };
-  if (a === INITIAL || b === INITIAL) return replaced(Math.max(a, b));
-  return {
+  const missed = (reader: number, writer: number): Dependency => ({
+    from: reader,
+    to: writer,
+    kind: RW,
     key,
-    cases: [
-      { earlier: a, later: b, refutation: replaced(b) },
-      { earlier: b, later: a, refutation: replaced(a) },
-    ],
-  };
+  });
+  if (fork.kind === 'two-successors') {
+    const [a, b] = fork.successors.map((version) => writers[version]);
+    if (forbids === 'all') return { cycle: [missed(a, b), missed(b, a)] };
+    // Snapshot isolation allows two anti-dependencies in a row, so each case needs its ww edge.
+    return splitCases(key, a, b, (earlier, later) => ({
+      cycle: [{ from: earlier, to: later, kind: WW, key }, missed(later, earlier)],
+    }));
+  }
+  // The reader saw the later of two versions. But it also read the earlier one, and so missed the later one.
+  const reader = writers[fork.version];
+  const seenAndMissed = (writer: number): Refutation => ({
+    cycle: [missed(reader, writer), { from: writer, to: reader, kind: WR }],
+  });
+  const [first, second] = fork.predecessors;
+  if (first === INITIAL) return seenAndMissed(writers[second]);
+  if (second === INITIAL) return seenAndMissed(writers[first]);
+  return splitCases(key, writers[first], writers[second], (_, later) => seenAndMissed(later));
 }
 
-/** Explains why these pairs have no possible order. */
-export function explain(polygraph: Polygraph, pairs: readonly Pair[], remainingMs: () => number): Refutation {
+/** Refutes both orders in which the transactions `a` and `b` may have written the key. */
+function splitCases(
+  key: number,
+  a: number,
+  b: number,
+  refute: (earlier: number, later: number) => Refutation,
+): Refutation {
+  const caseOf = (earlier: number, later: number): Case => ({
+    earlier,
+    later,
+    refutation: refute(earlier, later),
+  });
+  return { key, cases: [caseOf(a, b), caseOf(b, a)] };
+}
+
+/** Explains why these pairs have no possible order. Without a proof, it only names their writers. */
+export function refutePairs(
+  polygraph: Polygraph,
+  pairs: readonly Pair[],
+  remainingMs: () => number,
+): Refutation {
   let best = new Prover(polygraph, pairs, remainingMs).prove();
   while (best !== undefined) {
     const nearby = polygraph.pairsNear(transactionsIn(best.refutation)).slice(0, PAIRS_MAX);

@@ -20,16 +20,12 @@ export interface Runs {
   readonly versions: Int32Array;
 }
 
-/**
- * A contradiction between runs: one transaction replaced two versions, or two transactions replaced the same version.
- */
-export interface Fork {
-  readonly key: number;
-  /** The versions that were replaced: one or two. */
-  readonly before: readonly number[];
-  /** The versions that replaced them: two or one. */
-  readonly after: readonly number[];
-}
+/** Versions of a key that cannot be joined into runs. */
+export type Fork =
+  /** The writers of two versions read the same version. */
+  | { kind: 'two-successors'; key: number; successors: readonly number[] }
+  /** The writer of one version read two versions. */
+  | { kind: 'two-predecessors'; key: number; version: number; predecessors: readonly number[] };
 
 /** Finds the runs. At levels that allow lost updates, each version is a run. */
 export function findRuns(problem: VersionOrderProblem): Runs | Fork {
@@ -43,7 +39,7 @@ export function findRuns(problem: VersionOrderProblem): Runs | Fork {
     for (const [version, writer] of writers.entries()) versionOf[writer] = version;
     const links = forbids === 'prefix' ? unlinked(writers.length) : link(problem, number, versionOf);
     for (const writer of writers) versionOf[writer] = NONE;
-    if ('before' in links) return links;
+    if ('kind' in links) return links;
     first.push(key.length);
     for (let start = INITIAL; start < writers.length; start++) {
       if (links.previous[start + 1] !== NONE) continue;
@@ -77,8 +73,10 @@ function link({ keys }: VersionOrderProblem, key: number, versionOf: Int32Array)
       if (written === NONE || written === version) continue;
       const before = previous[written + 1];
       const after = next[version + 1];
-      if (after !== NONE && after !== written) return { key, before: [version], after: [after, written] };
-      if (before !== NONE && before !== version) return { key, before: [before, version], after: [written] };
+      if (after !== NONE && after !== written)
+        return { key, kind: 'two-successors', successors: [after, written] };
+      if (before !== NONE && before !== version)
+        return { key, kind: 'two-predecessors', version: written, predecessors: [before, version] };
       previous[written + 1] = version;
       next[version + 1] = written;
     }

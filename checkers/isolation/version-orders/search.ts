@@ -8,7 +8,7 @@
  * of pairs. Undoing choices leaves the order as it is, so most undone choices still hold and need not be made again.
  */
 import { groupBy, Ints, type Groups } from '../columns.ts';
-import { Choices, type Clause } from './choices.ts';
+import { Choices, firstChoiceOf, pairOf, type Clause } from './choices.ts';
 import type { Polygraph } from './polygraph.ts';
 
 /** Two runs of versions of one key. */
@@ -40,11 +40,10 @@ export class Search {
   /** A stack of the runs that may overlap with a neighbour. */
   readonly #unchecked: number[] = [];
   readonly #isUnchecked: Uint8Array;
-  /** The initial place of each node. */
   readonly #initialPlace: Int32Array;
-  /** For each node, the runs whose overlap depends on its place: `#bounds` has indices into `#boundOf`. */
+  /** The bounds of all runs (`Polygraph.boundsOf`), grouped by node, and the run of each bound. */
   readonly #bounds: Groups;
-  readonly #boundOf: Int32Array;
+  readonly #runOfBound: Int32Array;
   #contradiction: Clause | undefined;
 
   constructor(polygraph: Polygraph) {
@@ -57,15 +56,15 @@ export class Search {
     this.#slotOf = new Int32Array(count);
     this.#isUnchecked = new Uint8Array(count);
     const nodes = new Ints();
-    const boundOf = new Ints();
+    const runOfBound = new Ints();
     for (let run = 0; run < count; run++) {
       for (const node of polygraph.boundsOf(run)) {
         nodes.push(node);
-        boundOf.push(run);
+        runOfBound.push(run);
       }
     }
     this.#bounds = groupBy(nodes.values, graph.nodes);
-    this.#boundOf = boundOf.values;
+    this.#runOfBound = runOfBound.values;
     this.#sortRuns();
   }
 
@@ -115,8 +114,9 @@ export class Search {
     this.#markMovedRuns();
     for (let run = this.#unchecked.pop(); run !== undefined; run = this.#unchecked.pop()) {
       this.#isUnchecked[run] = 0;
-      this.#resort(run);
+      this.#moveToSlot(run);
       const slot = this.#slotOf[run];
+      // The run may overlap with the run before it or with the run after it.
       for (const left of [slot - 1, slot]) {
         const earlier = this.#runAt[left];
         const later = this.#runAt[left + 1];
@@ -133,7 +133,7 @@ export class Search {
     const { starts, places } = this.#bounds;
     for (const node of moved.values) {
       for (let place = starts[node]; place < starts[node + 1]; place++)
-        this.#markUnchecked(this.#boundOf[places[place]]);
+        this.#markUnchecked(this.#runOfBound[places[place]]);
     }
     moved.length = 0;
   }
@@ -141,13 +141,12 @@ export class Search {
   /** Whether the runs in this slot and the next one have the same key, and neither has its initial version. */
   #areNeighbours(slot: number): boolean {
     const { key, first } = this.#polygraph.runs;
+    // Runs and slots are both numbered key by key, so `key` can be indexed by a slot too.
     return slot >= 0 && slot + 1 < key.length && key[slot] === key[slot + 1] && slot > first[key[slot]];
   }
 
-  /**
-   * Moves the run to its slot, like one step of an insertion sort. The run that takes over its old slot is checked too.
-   */
-  #resort(run: number): void {
+  /** Moves the run to its slot, as in an insertion sort. The run that takes over its old slot is checked too. */
+  #moveToSlot(run: number): void {
     const start = this.#slotOf[run];
     while (this.#isOutOfOrder(this.#slotOf[run] - 1)) this.#swap(this.#slotOf[run] - 1);
     while (this.#isOutOfOrder(this.#slotOf[run])) this.#swap(this.#slotOf[run]);
@@ -174,22 +173,20 @@ export class Search {
     const polygraph = this.#polygraph;
     const keep = polygraph.overlap(run, next, this.#initialPlace);
     const swap = polygraph.overlap(next, run, this.#initialPlace);
-    return keep <= swap ? this.#choices.of(run, next) : this.#choices.of(next, run);
+    return keep <= swap ? this.#choices.ordering(run, next) : this.#choices.ordering(next, run);
   }
 
   #causesOf(contradiction: Clause): Causes {
     const clauses = new Set([contradiction]);
-    const choices = new Set<number>();
+    const pairNumbers = new Set<number>();
     const assumed = new Set<number>();
     for (const clause of clauses) {
       for (const source of clause.sources) clauses.add(source);
-      for (const txn of clause.assumed ?? []) assumed.add(txn);
-      // The clauses without sources come from cycles. Both choices of a pair are stored as the even one.
-      if (clause.sources.length === 0) for (const choice of clause.choices) choices.add(choice & ~1);
+      for (const transaction of clause.assumed ?? []) assumed.add(transaction);
+      const comesFromCycle = clause.sources.length === 0;
+      if (comesFromCycle) for (const choice of clause.choices) pairNumbers.add(pairOf(choice));
     }
-    const pairs = [...choices].map((choice): Pair => {
-      return [this.#choices.earlier(choice), this.#choices.earlier(choice + 1)];
-    });
+    const pairs = [...pairNumbers].map((pair) => this.#choices.runsOf(firstChoiceOf(pair)));
     return { pairs, assumed };
   }
 }

@@ -24,22 +24,23 @@ export function allowsNoSingleMiss(problem: VersionOrderProblem, remainingMs: ()
   const table = new Closure(problem.nodes);
   const { from, to, kind } = problem;
   for (let edge = 0; edge < from.length; edge++) if (kind[edge] !== RW) table.add(from[edge], to[edge]);
-  return complete(new ReadConstraints(problem), table, remainingMs);
+  return searchOrder(problem, table, remainingMs);
 }
 
-/** Orders all versions, beginning with what follows from the table. */
-function complete(orders: ReadConstraints, table: Closure, remainingMs: () => number): Validity {
-  if (!orders.conclude(table)) return false;
-  const open = orders.openPair(table);
+/** Whether the table can be extended to an order of all versions. Changes the table. */
+function searchOrder(problem: VersionOrderProblem, table: Closure, remainingMs: () => number): Validity {
+  addConclusions(problem, table);
+  if (table.hasCycle() || hasMissedVersion(problem, table)) return false;
+  const open = findOpenPair(problem, table);
   if (open === undefined) return true;
   if (remainingMs() < 0) return 'unknown';
   const [first, second] = open;
   const tried = table.copy();
   tried.add(first, second);
-  const valid = complete(orders, tried, remainingMs);
+  const valid = searchOrder(problem, tried, remainingMs);
   if (valid !== false) return valid;
   table.add(second, first);
-  return complete(orders, table, remainingMs);
+  return searchOrder(problem, table, remainingMs);
 }
 
 /** The transitive closure of the dependencies, with one bit for each pair of nodes. */
@@ -71,11 +72,12 @@ class Closure {
   add(earlier: number, later: number): void {
     if (this.has(earlier, later)) return;
     for (let node = 0; node < this.#nodes; node++) {
-      if (node === earlier || this.has(node, earlier)) this.#addRow(node, later);
+      if (node === earlier || this.has(node, earlier)) this.#addDependents(node, later);
     }
   }
 
-  #addRow(node: number, later: number): void {
+  /** Makes `later`, and all that depends on it, depend on the node. */
+  #addDependents(node: number, later: number): void {
     const to = node * this.#words;
     const from = later * this.#words;
     for (let word = 0; word < this.#words; word++) this.#rows[to + word] |= this.#rows[from + word];
@@ -88,63 +90,56 @@ class Closure {
   }
 }
 
-/** The constraints that the reads put on the order of versions. */
-class ReadConstraints {
-  readonly #problem: VersionOrderProblem;
-
-  constructor(problem: VersionOrderProblem) {
-    this.#problem = problem;
-  }
-
-  /** Draws conclusions until nothing new follows. Returns false if they contradict each other. */
-  conclude(table: Closure): boolean {
-    let isNew = true;
-    while (isNew) {
-      isNew = false;
-      for (const [earlier, later] of this.#conclusions(table)) {
-        if (table.has(earlier, later)) continue;
-        table.add(earlier, later);
-        isNew = true;
-      }
+/** Adds conclusions to the table until nothing new follows. */
+function addConclusions(problem: VersionOrderProblem, table: Closure): void {
+  let isNew = true;
+  while (isNew) {
+    isNew = false;
+    for (const [earlier, later] of listConclusions(problem, table)) {
+      if (table.has(earlier, later)) continue;
+      table.add(earlier, later);
+      isNew = true;
     }
-    return !table.hasCycle() && !this.#hasMissedVersion(table);
   }
+}
 
-  /** A reader that depends on another writer of the key read a version that came after that writer's. */
-  *#conclusions(table: Closure): Generator<readonly [number, number], void> {
-    for (const { writers, readers } of this.#problem.keys) {
-      for (const [place, writer] of writers.entries()) {
-        for (const reader of readers[place]) {
-          for (const other of writers) {
-            if (other !== writer && other !== reader && table.has(other, reader)) yield [other, writer];
-          }
+/** A reader that depends on another writer of the key read a version that came after that writer's. */
+function* listConclusions(
+  problem: VersionOrderProblem,
+  table: Closure,
+): Generator<readonly [number, number], void> {
+  for (const { writers, readers } of problem.keys) {
+    for (const [place, writer] of writers.entries()) {
+      for (const reader of readers[place]) {
+        for (const other of writers) {
+          if (other !== writer && other !== reader && table.has(other, reader)) yield [other, writer];
         }
       }
     }
   }
+}
 
-  /** Whether a reader depends on a version that certainly came after the one that it read. */
-  #hasMissedVersion(table: Closure): boolean {
-    const { from, to, kind, keys } = this.#problem;
-    for (const [edge, reader] of from.entries())
-      if (kind[edge] === RW && table.has(to[edge], reader)) return true;
-    return keys.some(({ writers, initial }) =>
-      initial.some((reader) => writers.some((writer) => writer !== reader && table.has(writer, reader))),
-    );
-  }
+/** Whether a reader depends on a version that certainly came after the one that it read. */
+function hasMissedVersion(problem: VersionOrderProblem, table: Closure): boolean {
+  const { from, to, kind, keys } = problem;
+  for (const [edge, reader] of from.entries())
+    if (kind[edge] === RW && table.has(to[edge], reader)) return true;
+  return keys.some(({ writers, initial }) =>
+    initial.some((reader) => writers.some((writer) => writer !== reader && table.has(writer, reader))),
+  );
+}
 
-  /** Two writers of a key whose order is open, in their likely order. */
-  openPair(table: Closure): readonly [number, number] | undefined {
-    const { keys, likely } = this.#problem;
-    for (const { writers } of keys) {
-      const sorted = writers.toSorted((a, b) => likely[a] - likely[b]);
-      for (let place = 1; place < sorted.length; place++) {
-        for (let earlier = place - 1; earlier >= 0; earlier--) {
-          const pair = [sorted[earlier], sorted[place]] as const;
-          if (!table.has(...pair) && !table.has(pair[1], pair[0])) return pair;
-        }
+/** Two writers of a key whose order is open, in their likely order. */
+function findOpenPair(problem: VersionOrderProblem, table: Closure): readonly [number, number] | undefined {
+  const { keys, likely } = problem;
+  for (const { writers } of keys) {
+    const sorted = writers.toSorted((a, b) => likely[a] - likely[b]);
+    for (let place = 1; place < sorted.length; place++) {
+      for (let earlier = place - 1; earlier >= 0; earlier--) {
+        const pair = [sorted[earlier], sorted[place]] as const;
+        if (!table.has(...pair) && !table.has(pair[1], pair[0])) return pair;
       }
     }
-    return undefined;
   }
+  return undefined;
 }

@@ -27,10 +27,12 @@ export function listVersions(transactions: Transactions, lists: ReadLists): Vers
 }
 
 const NONE = -1;
-/** Stands for the position of an element that several steps appended. A read does not tell which append it shows. */
-const UNCLEAR = -1;
+/** Places in the longest read count from 1. These two values stand for an element without a place. */
+const NOT_SHOWN = 0;
+/** Several steps appended the element, so a read does not tell which append it shows. */
+const AMBIGUOUS = -1;
 
-/** The longest read of a key, position by position. Positions count from 1, and 0 stands for the empty list. */
+/** The longest read of a key, place by place. Index 0 stands for the empty list. */
 interface LongestRead {
   /** The rank (index in `#groups`) of the step that appended the element, or NONE. */
   readonly ranks: Int32Array;
@@ -40,7 +42,8 @@ interface LongestRead {
   readonly versions: Int32Array;
 }
 
-interface KnownElements {
+/** What the stray reads of a key are compared with. */
+interface StrayReference {
   /** A transaction that read the longest list. */
   readonly reader: number;
   /** Elements in the longest list. */
@@ -63,14 +66,14 @@ class ListVersions {
   readonly #builder: VersionBuilder;
   /** For each element, its place in the longest read of the current key. */
   readonly #placeOfElement: Int32Array;
-  /** For each append, by rank, the place of its element in the longest read: 0 if no read shows it, or UNCLEAR. */
+  /** For each append, by rank, the place of its element in the longest read, or NOT_SHOWN or AMBIGUOUS. */
   readonly #placeOfAppend: Int32Array;
   /** The last element of each version. */
   readonly #lastElement = new Ints();
   /** For each element, how many steps appended it to the current key, minus its occurrences in the longest read. */
   readonly #unmatchedAppends: Int32Array;
-  /** Positions in a key's longest read whose elements do not identify their writer. */
-  readonly #unclear = new Map<number, Set<number>>();
+  /** Places in a key's longest read whose elements do not identify their writer. */
+  readonly #ambiguousPlaces = new Map<number, Set<number>>();
   readonly #findings: ReadFindings;
 
   constructor(transactions: Transactions, lists: ReadLists) {
@@ -128,22 +131,22 @@ class ListVersions {
     this.#enterPlaces(key, shown);
     const strays = new Set<number>();
     for (const list of state.strays.values()) for (const element of list) strays.add(elements.idOf(element));
-    /** The first step that appended each unclear element. */
+    /** The first step that appended each ambiguous element. */
     const firstAppend = new Map<number, number>();
     this.#forEachStep(key, WRITE, (rank, transaction) => {
       const element = this.#argument[rank];
       this.#placeOfAppend[rank] = this.#placeOfElement[element];
-      if (this.#placeOfAppend[rank] === UNCLEAR && !this.#transactions.hasAborted(transaction)) {
+      if (this.#placeOfAppend[rank] === AMBIGUOUS && !this.#transactions.hasAborted(transaction)) {
         const other = firstAppend.get(element);
         if (other === undefined) firstAppend.set(element, rank);
         else this.#findings.ambiguous(key, this.#stepAt(other), this.#stepAt(rank));
       }
       if (this.#placeOfAppend[rank] > 0 || strays.has(element)) this.#transactions.observe(transaction);
     });
-    for (const element of shown) this.#placeOfElement[element] = 0;
+    for (const element of shown) this.#placeOfElement[element] = NOT_SHOWN;
   }
 
-  /** Records the position of each element in the longest read. */
+  /** Records the place of each element in the longest read. */
   #enterPlaces(key: number, shown: readonly number[]): void {
     const unmatched = this.#unmatchedAppends;
     /** For each element, the steps of aborted transactions that appended it. */
@@ -153,24 +156,25 @@ class ListVersions {
       if (!this.#transactions.hasAborted(transaction)) unmatched[element] += 1;
       else addTo(aborted, element, this.#stepAt(rank));
     });
-    const unclear = new Set<number>();
+    const ambiguous = new Set<number>();
     let reader: number | undefined;
     for (const [at, element] of shown.entries()) {
-      const isFirst = this.#placeOfElement[element] === 0;
-      if (isFirst) this.#placeOfElement[element] = unmatched[element] > 1 ? UNCLEAR : at + 1;
-      if (!isFirst || this.#placeOfElement[element] === UNCLEAR) unclear.add(at + 1);
+      const isFirst = this.#placeOfElement[element] === NOT_SHOWN;
+      if (isFirst) this.#placeOfElement[element] = unmatched[element] > 1 ? AMBIGUOUS : at + 1;
+      if (!isFirst || this.#placeOfElement[element] === AMBIGUOUS) ambiguous.add(at + 1);
       unmatched[element] -= 1;
       // An element may occur again only as often as it was appended.
       if (isFirst || unmatched[element] >= 0) continue;
-      reader ??= this.#readerOf(key);
+      reader ??= this.#findLongestReader(key);
       const value = this.#lists.elements.at(element);
       const step = aborted.get(element)?.pop();
-      if (step === undefined) this.#findings.repeated(key, reader, value);
+      if (step === undefined) this.#findings.duplicateElement(key, reader, value);
       else this.#findings.unexplained(key, reader, value, step);
     }
+    // All keys share this array.
     this.#forEachStep(key, WRITE, (rank) => void (unmatched[this.#argument[rank]] = 0));
     for (const element of shown) unmatched[element] = 0;
-    if (unclear.size > 0) this.#unclear.set(key, unclear);
+    if (ambiguous.size > 0) this.#ambiguousPlaces.set(key, ambiguous);
   }
 
   #stepsOf(key: number): Int32Array {
@@ -179,21 +183,21 @@ class ListVersions {
   }
 
   #makeVersions(key: number, state: ReadList): void {
-    const places = this.#placesOf(key, state.longest.length);
-    places.versions[0] = this.#addVersion(this.#builder.begin(), NONE);
+    const longestRead = this.#indexLongestRead(key, state.longest.length);
+    longestRead.versions[0] = this.#addVersion(this.#builder.begin(), NONE);
     let latest = NO_WRITER;
     for (let place = 1; place <= state.longest.length; place++) {
-      const writer = this.#writerOf(places.ranks[place]);
+      const writer = this.#writerOf(longestRead.ranks[place]);
       const element = this.#lists.elements.idOf(state.longest[place - 1]);
       if (writer !== NO_WRITER && writer === latest) {
-        places.versions[place] = places.versions[place - 1];
-        this.#lastElement.set(places.versions[place], element);
-      } else places.versions[place] = this.#addVersion(this.#builder.add(writer), element);
+        longestRead.versions[place] = longestRead.versions[place - 1];
+        this.#lastElement.set(longestRead.versions[place], element);
+      } else longestRead.versions[place] = this.#addVersion(this.#builder.add(writer), element);
       latest = writer;
     }
     this.#builder.endOrder();
     this.#addUnread(key);
-    this.#addReads(key, state, places);
+    this.#addReads(key, state, longestRead);
   }
 
   #addVersion(version: number, last: number): number {
@@ -208,27 +212,28 @@ class ListVersions {
     return this.#transactions.tookEffect(writer) ? writer : NO_WRITER;
   }
 
-  #placesOf(key: number, length: number): LongestRead {
+  #indexLongestRead(key: number, length: number): LongestRead {
     const ranks = new Int32Array(length + 1).fill(NONE);
     const isIntermediate = new Uint8Array(length + 1);
-    // The place of the previous append, and its transaction. Place 0 means that no read shows it.
-    let previous = 0;
+    // The place of the previous append, and its transaction.
+    let previous = NOT_SHOWN;
     let previousWriter = NONE;
     this.#forEachStep(key, WRITE, (rank, writer) => {
       const place = this.#placeOfAppend[rank];
-      if (place === UNCLEAR) return;
+      if (place === AMBIGUOUS) return;
       if (writer === previousWriter && !this.#transactions.hasAborted(writer)) {
         isIntermediate[previous] = 1;
         // Reads must show the appends of one transaction in order, and a later one only with the earlier ones.
-        const isReversed = place > 0 && (previous === 0 || previous > place);
-        if (isReversed && this.#transactions.tookEffect(writer)) this.#findings.reversed(key, writer);
+        const isReversed = place > 0 && (previous === NOT_SHOWN || previous > place);
+        if (isReversed && this.#transactions.tookEffect(writer)) this.#findings.reversedAppends(key, writer);
       }
       previous = place;
       previousWriter = writer;
-      if (place === 0) return;
+      if (place === NOT_SHOWN) return;
       // If two steps appended the element, one of them aborted.
       if (this.#writerOf(ranks[place]) === NO_WRITER) ranks[place] = rank;
     });
+    // An append that no read shows may have marked index 0, which is the empty list.
     isIntermediate[0] = 0;
     return { ranks, isIntermediate, versions: new Int32Array(length + 1) };
   }
@@ -237,75 +242,70 @@ class ListVersions {
   #addUnread(key: number): void {
     let latest = NO_WRITER;
     this.#forEachStep(key, WRITE, (rank, writer) => {
-      if (this.#placeOfAppend[rank] !== 0 || !this.#transactions.tookEffect(writer)) return;
+      if (this.#placeOfAppend[rank] !== NOT_SHOWN || !this.#transactions.tookEffect(writer)) return;
       if (writer === latest) this.#lastElement.set(this.#lastElement.length - 1, this.#argument[rank]);
       else this.#addVersion(this.#builder.add(writer), this.#argument[rank]);
       latest = writer;
     });
   }
 
-  #addReads(key: number, state: ReadList, places: LongestRead): void {
-    const wrong = this.#wrongPlaces(key, places);
-    const unclear = this.#unclear.get(key);
+  #addReads(key: number, state: ReadList, longestRead: LongestRead): void {
+    const wrong = this.#wrongPlaces(key, longestRead);
+    const ambiguous = this.#ambiguousPlaces.get(key);
     const hasStrays = state.strays.size > 0;
-    const known = hasStrays ? this.#knownOf(key) : undefined;
+    const reference = hasStrays ? this.#buildStrayReference(key) : undefined;
     let reported = 0;
     this.#forEachStep(key, READ, (rank, reader) => {
       const stray = hasStrays ? state.strays.get(this.#stepAt(rank)) : undefined;
       const length = this.#argument[rank];
       const agreeingLength = stray === undefined ? length : sharedLength(stray, state.longest);
-      if (known !== undefined && stray !== undefined && agreeingLength < stray.length) {
-        this.#addStray(key, reader, stray, known);
+      if (reference !== undefined && stray !== undefined && agreeingLength < stray.length) {
+        this.#reportStray(key, reader, stray, reference);
       }
       if (agreeingLength < length) return;
       // Each wrong element is reported once, for the first read that shows it.
       for (; reported < wrong.length && wrong[reported] <= length; reported++) {
         const place = wrong[reported];
-        this.#findings.unexplained(key, reader, state.longest[place - 1], this.#stepAt(places.ranks[place]));
+        const step = this.#stepAt(longestRead.ranks[place]);
+        this.#findings.unexplained(key, reader, state.longest[place - 1], step);
       }
       // The last element of this read was appended several times, so its writer is unknown.
-      if (unclear?.has(length) === true) return;
-      const writer = this.#writerOf(places.ranks[length]);
-      if (places.isIntermediate[length] === 1 && writer !== NO_WRITER && writer !== reader) {
+      if (ambiguous?.has(length) === true) return;
+      const writer = this.#writerOf(longestRead.ranks[length]);
+      if (longestRead.isIntermediate[length] === 1 && writer !== NO_WRITER && writer !== reader) {
         this.#findings.intermediate(key, reader, writer, state.longest[length - 1]);
-      } else this.#builder.read(reader, places.versions[length], this.#stepAt(rank));
+      } else this.#builder.read(reader, longestRead.versions[length], this.#stepAt(rank));
     });
-    this.#findFutureReads(key, state);
-    if (wrong.length > 0) this.#findDirtyUpdates(key, state, places, wrong);
+    this.#reportFutureReads(key, state);
+    if (wrong.length > 0) this.#reportDirtyUpdate(key, state, longestRead, wrong);
   }
 
   /** Places in the longest read with an element that no transaction appended, or only one that aborted. */
   #wrongPlaces(key: number, { ranks }: LongestRead): readonly number[] {
-    const unclear = this.#unclear.get(key);
+    const ambiguous = this.#ambiguousPlaces.get(key);
     const wrong: number[] = [];
     for (let place = 1; place < ranks.length; place++) {
-      if (this.#writerOf(ranks[place]) === NO_WRITER && unclear?.has(place) !== true) wrong.push(place);
+      if (this.#writerOf(ranks[place]) === NO_WRITER && ambiguous?.has(place) !== true) wrong.push(place);
     }
     return wrong;
   }
 
-  /** The elements that a key's stray reads are compared with. */
-  #knownOf(key: number): KnownElements {
+  #buildStrayReference(key: number): StrayReference {
     const { elements, states } = this.#lists;
     const shown = new Set(states[key].longest.map((element) => elements.idOf(element)));
     const ranks = new Map<number, number>();
     this.#forEachStep(key, WRITE, (rank) => void ranks.set(this.#argument[rank], rank));
     const keepCommitted = filterCommitted(this.#transactions, this.#lists, this.#stepsOf(key));
-    return {
-      reader: this.#readerOf(key),
-      shown,
-      ranks,
-      keepCommitted,
-      committed: keepCommitted(states[key].longest),
-    };
+    const committed = keepCommitted(states[key].longest);
+    return { reader: this.#findLongestReader(key), shown, ranks, keepCommitted, committed };
   }
 
   /** A list that disagrees with the longest one tells nothing about the order, but its elements may be wrong too. */
-  #addStray(key: number, reader: number, list: List, known: KnownElements): void {
-    const { reader: other, shown, ranks, keepCommitted, committed } = known;
+  #reportStray(key: number, reader: number, list: List, reference: StrayReference): void {
+    const { reader: other, shown, ranks, keepCommitted, committed } = reference;
     const { elements, states } = this.#lists;
     const isCommitted = forkOf(keepCommitted(list), committed) >= 0;
-    this.#findings.incompatible(key, reader, list, other, states[key].longest, isCommitted);
+    this.#findings.incompatibleReads(key, reader, list, other, states[key].longest, isCommitted);
     for (const element of list) {
       const rank = ranks.get(elements.idOf(element)) ?? NONE;
       if (shown.has(elements.idOf(element)) || this.#writerOf(rank) !== NO_WRITER) continue;
@@ -314,7 +314,7 @@ class ListVersions {
   }
 
   /** A transaction that read the whole of the longest list. */
-  #readerOf(key: number): number {
+  #findLongestReader(key: number): number {
     const { longest, strays } = this.#lists.states[key];
     let found = NO_WRITER;
     this.#forEachStep(key, READ, (rank, reader) => {
@@ -326,30 +326,30 @@ class ListVersions {
     return found;
   }
 
-  /** Transactions that read an element before they appended it. */
-  #findFutureReads(key: number, { longest, strays }: ReadList): void {
+  /** Reports the transactions that read an element before they appended it. */
+  #reportFutureReads(key: number, { longest, strays }: ReadList): void {
     const { starts } = this.#groups;
     // The latest transaction that read the key, and the longest prefix of the longest read that it has seen.
     let reader = NO_WRITER;
-    let length = 0;
+    let seenLength = 0;
     for (let rank = starts[key]; rank < starts[key + 1]; rank++) {
       const transaction = this.#transactionAt[rank];
       if (this.#f[rank] === READ) {
-        const stray = strays.size === 0 ? undefined : strays.get(this.#stepAt(rank));
-        const agreed = stray === undefined ? Infinity : sharedLength(stray, longest);
-        length = Math.max(Math.min(this.#argument[rank], agreed), transaction === reader ? length : 0);
+        if (transaction !== reader) seenLength = 0;
         reader = transaction;
+        const stray = strays.size === 0 ? undefined : strays.get(this.#stepAt(rank));
+        const agreeingLength = stray === undefined ? Infinity : sharedLength(stray, longest);
+        seenLength = Math.max(seenLength, Math.min(this.#argument[rank], agreeingLength));
+      } else if (this.#f[rank] === WRITE && transaction === reader) {
+        const place = this.#placeOfAppend[rank];
+        if (place > 0 && place <= seenLength)
+          this.#findings.futureRead(key, reader, this.#lists.elements.at(this.#argument[rank]));
       }
-      const isOwn = this.#f[rank] === WRITE && transaction === reader;
-      if (!isOwn || this.#placeOfAppend[rank] <= 0 || this.#placeOfAppend[rank] > length) continue;
-      this.#findings.future(key, reader, this.#lists.elements.at(this.#argument[rank]));
     }
   }
 
-  /**
-   * Finds committed elements after one that an aborted transaction appended: they build on a write that never happened.
-   */
-  #findDirtyUpdates(
+  /** Reports the first committed element after an aborted one: it builds on a write that never happened. */
+  #reportDirtyUpdate(
     key: number,
     { longest }: ReadList,
     { ranks }: LongestRead,

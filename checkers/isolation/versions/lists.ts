@@ -18,20 +18,18 @@ import type { Versions } from './versions.ts';
 import { showDifference, showElements } from '../../common/excerpt.ts';
 
 const EMPTY: List = [];
-/** Shared, and never changed. */
 const NO_ELEMENTS: Json[] = [];
-/** `length` of a list that the transaction has not read yet. */
+/** `readLength` of a list that the transaction has not read yet. */
 const UNREAD = -1;
 
 /** A list as the history shows it, and what the current transaction did to it. */
 interface ListState extends ReadList {
-  lastUser: number;
-  /** What the transaction read last, without its own elements. */
-  length: number;
+  transaction: number;
+  /** The length of the transaction's latest read, without its own elements. */
+  readLength: number;
   /** That read, if it disagrees with the longest read. */
   strayRead: List | undefined;
-  /** The step of that read. */
-  step: number;
+  readStep: number;
   /** The elements that the transaction has appended so far. */
   ownAppends: Json[];
 }
@@ -49,25 +47,21 @@ export class Lists implements Contents, ReadLists {
 
   write(transaction: number, key: number, value: Json): void {
     this.#transactions.addStep(transaction, key, WRITE, this.elements.idOf(value));
-    const state = this.#state(transaction, key);
-    // Most transactions append to a list once.
+    const state = this.#switchTo(transaction, key);
+    // An empty `ownAppends` is the shared NO_ELEMENTS, so that a transaction that only reads allocates nothing.
     if (state.ownAppends.length === 0) state.ownAppends = [value];
     else state.ownAppends.push(value);
   }
 
   read(transaction: number, key: number, value: Json): void {
-    const list = value ?? EMPTY;
-    if (!Array.isArray(list)) {
+    if (!Array.isArray(value ?? EMPTY)) {
       const index = this.#transactions.invoked.at(transaction);
       throw new UsageError(
         `operation ${index} read ${show(value)} from a list; expected a list of elements, or nil`,
       );
     }
-    this.#read(transaction, key, list as List);
-  }
-
-  #read(transaction: number, key: number, list: List): void {
-    const state = this.#state(transaction, key);
+    const list = (value ?? EMPTY) as List;
+    const state = this.#switchTo(transaction, key);
     const { ownAppends } = state;
     const endsWithOwnAppends =
       list.length >= ownAppends.length && containsAt(list, ownAppends, list.length - ownAppends.length);
@@ -76,12 +70,12 @@ export class Lists implements Contents, ReadLists {
     const agrees = extendLongest(state, list);
     const step = this.#transactions.addStep(transaction, key, READ, length);
     const strayRead = agrees ? undefined : list.slice(0, length);
-    const isSameAsBefore = state.length === length && equal(state.strayRead ?? null, strayRead ?? null);
-    if (endsWithOwnAppends && state.length !== UNREAD && !isSameAsBefore)
+    const isSameAsBefore = state.readLength === length && equal(state.strayRead ?? null, strayRead ?? null);
+    if (endsWithOwnAppends && state.readLength !== UNREAD && !isSameAsBefore)
       this.#reportChangedRead(transaction, key, state, list);
-    state.length = length;
+    state.readLength = length;
     state.strayRead = strayRead;
-    state.step = step;
+    state.readStep = step;
     if (!endsWithOwnAppends || strayRead !== undefined) this.#storedReads.set(step, list);
     if (!agrees) state.strays.set(step, list);
   }
@@ -110,16 +104,17 @@ export class Lists implements Contents, ReadLists {
     return [...this.states[key].longest.slice(0, argument), ...own];
   }
 
-  #state(transaction: number, key: number): ListState {
+  /** The list's state, reset if this is the transaction's first step on it. Transactions are recorded one by one. */
+  #switchTo(transaction: number, key: number): ListState {
     while (this.states.length <= key) this.states.push(newState());
-    const known = this.states[key];
-    if (known.lastUser !== transaction) {
-      known.lastUser = transaction;
-      known.length = UNREAD;
-      known.strayRead = undefined;
-      known.ownAppends = NO_ELEMENTS;
+    const state = this.states[key];
+    if (state.transaction !== transaction) {
+      state.transaction = transaction;
+      state.readLength = UNREAD;
+      state.strayRead = undefined;
+      state.ownAppends = NO_ELEMENTS;
     }
-    return known;
+    return state;
   }
 
   #reportMissedAppend(transaction: number, key: number, { ownAppends }: ListState, list: List): void {
@@ -133,7 +128,7 @@ export class Lists implements Contents, ReadLists {
   #reportChangedRead(transaction: number, key: number, state: ListState, list: List): void {
     this.#transactions.findings.add('internal', ['read-atomic'], [transaction], () => {
       const name = nameOfKey(this.#transactions.keys.at(key));
-      const before = this.valueOf(state.step);
+      const before = this.valueOf(state.readStep);
       if (equal(before, list))
         return `T1 read ${show(list)} from ${name} both before and after it appended ${show(state.ownAppends.at(-1))}`;
       const later = showDifference(list, before);
@@ -146,10 +141,10 @@ function newState(): ListState {
   return {
     longest: [],
     strays: new Map(),
-    lastUser: -1,
-    length: UNREAD,
+    transaction: -1,
+    readLength: UNREAD,
     strayRead: undefined,
-    step: -1,
+    readStep: -1,
     ownAppends: NO_ELEMENTS,
   };
 }

@@ -24,7 +24,7 @@ export interface PredicateRead {
 }
 
 export interface SearchedHistory {
-  /** By step. */
+  /** The predicate reads, by step. */
   readonly searches: ReadonlyMap<number, PredicateRead>;
   /** The `init` operations. */
   readonly inits: ReadonlySet<number>;
@@ -92,13 +92,13 @@ export function findPredicateReads(transactions: Transactions, history: Searched
 /** The `init` operations that committed before the other transactions began, and that share no key. */
 function findInitialState(transactions: Transactions, inits: ReadonlySet<number>): ReadonlySet<number> {
   const { length, returned, steps, firstStep, endStep } = transactions;
-  let count = 0;
-  while (inits.has(count)) count++;
-  const end = count < length ? transactions.invoked.at(count) : NEVER;
+  let leadingInits = 0;
+  while (inits.has(leadingInits)) leadingInits++;
+  const othersBegin = leadingInits < length ? transactions.invoked.at(leadingInits) : NEVER;
   const found = new Set<number>();
   const written = new Set<number>();
-  for (let init = 0; init < count; init++) {
-    if (transactions.hasAborted(init) || returned.at(init) >= end) continue;
+  for (let init = 0; init < leadingInits; init++) {
+    if (transactions.hasAborted(init) || returned.at(init) >= othersBegin) continue;
     const keys = steps.key.values.subarray(firstStep.at(init), endStep.at(init));
     if (keys.some((key) => written.has(key))) break;
     for (const key of keys) written.add(key);
@@ -117,7 +117,7 @@ interface KeyHistory {
 }
 
 /** The writes that fit a read. */
-interface Fit {
+interface MatchingWrites {
   readonly fits: (value: Json) => boolean;
   readonly versions: readonly number[];
   /** The writes that did not become versions: their transaction aborted, or wrote the key again. */
@@ -136,7 +136,7 @@ class SourceFinder {
   readonly #values = new Values();
   readonly #writesByValue = new Map<number, number[]>();
   /** By the id of a value, or by the name of a predicate that did not return the key. */
-  readonly #fits = new Map<number | string, Fit>();
+  readonly #matchingCache = new Map<number | string, MatchingWrites>();
   #hasAmbiguousRead = false;
 
   constructor(keyHistory: KeyHistory) {
@@ -152,8 +152,8 @@ class SourceFinder {
 
   addRead(step: number): void {
     const value = this.#valueAt(step);
-    const fit = value === null ? this.#fitAbsence(ALL_VALUES) : this.#fitValue(value);
-    this.#add({ step, key: this.#keyHistory.key, value }, fit);
+    const matching = value === null ? this.#writesExcludedBy(ALL_VALUES) : this.#writesWithValue(value);
+    this.#classifyRead({ step, key: this.#keyHistory.key, value }, matching);
   }
 
   addPredicateRead(step: number, { predicate, found }: PredicateRead): void {
@@ -161,53 +161,58 @@ class SourceFinder {
     const value = found.get(key);
     if (value !== undefined && !predicate.matches(value))
       this.#predicateFindings.mismatch(this.#transactionAt(step), predicate, value);
-    const fit = value === undefined ? this.#fitAbsence(predicate) : this.#fitValue(value);
-    this.#add({ step, key, value }, fit, predicate);
+    const matching = value === undefined ? this.#writesExcludedBy(predicate) : this.#writesWithValue(value);
+    this.#classifyRead({ step, key, value }, matching, predicate);
   }
 
-  #fitValue(value: Json): Fit {
+  #writesWithValue(value: Json): MatchingWrites {
     const id = this.#values.idOf(value);
-    return getOrInsert(this.#fits, id, () =>
-      this.#fit(this.#writesByValue.get(id) ?? [], (other) => equal(other, value)),
+    return getOrInsert(this.#matchingCache, id, () =>
+      this.#filterWrites(this.#writesByValue.get(id) ?? [], (other) => equal(other, value)),
     );
   }
 
-  #fitAbsence({ name, matches }: Predicate): Fit {
-    return getOrInsert(this.#fits, name, () => this.#fit(this.#writes, (value) => !matches(value)));
+  #writesExcludedBy({ name, matches }: Predicate): MatchingWrites {
+    return getOrInsert(this.#matchingCache, name, () =>
+      this.#filterWrites(this.#writes, (value) => !matches(value)),
+    );
   }
 
-  #fit(writes: readonly number[], fits: Fit['fits']): Fit {
+  #filterWrites(writes: readonly number[], fits: MatchingWrites['fits']): MatchingWrites {
     const fitting = writes.filter((step) => fits(this.#valueAt(step)));
     const versions = fitting.filter((step) => this.#isVersion(step));
     return { fits, versions, dirty: fitting.filter((step) => !this.#isVersion(step)) };
   }
 
   /** Records the read by the number of other transactions' versions that fit it: none, one or several. */
-  #add(read: KeyRead, fit: Fit, predicate?: Predicate): void {
+  #classifyRead(read: KeyRead, matching: MatchingWrites, predicate?: Predicate): void {
     const { reads } = this.#keyHistory;
     const reader = this.#transactionAt(read.step);
     const ownWrites = this.#writesByTransaction.get(reader);
-    if (ownWrites !== undefined && this.#showsOwnWrite(read, fit, ownWrites, predicate)) return;
+    if (ownWrites !== undefined) {
+      const showsOwnWrite = this.#checkOwnWrites(read, matching, ownWrites, predicate);
+      if (showsOwnWrite) return;
+    }
     // The reader's own version comes from a later step, so the read cannot have seen it.
     const ownVersion = ownWrites?.at(-1);
-    const ownVersionFits = ownVersion !== undefined && fit.fits(this.#valueAt(ownVersion));
-    const candidates = fit.versions.length - Number(ownVersionFits);
-    if (candidates === 0) this.#addUnexplained(read, fit, predicate);
+    const ownVersionFits = ownVersion !== undefined && matching.fits(this.#valueAt(ownVersion));
+    const candidates = matching.versions.length - Number(ownVersionFits);
+    if (candidates === 0) this.#addUnexplained(read, matching, predicate);
     else if (candidates === 1) {
       reads.steps.push(read.step);
-      reads.seen.push(fit.versions[fit.versions[0] === ownVersion ? 1 : 0]);
+      reads.seen.push(matching.versions[matching.versions[0] === ownVersion ? 1 : 0]);
     } else {
       // A read that fits every version rules out no order. But a read of the key itself may be part of a lost update.
       const fitsAll = candidates === this.versions.length - Number(ownWrites !== undefined);
       const isUpdate = ownWrites !== undefined && read.value !== undefined;
-      if (!fitsAll || isUpdate) this.#addAmbiguous({ ...read, writes: fit.versions });
+      if (!fitsAll || isUpdate) this.#addAmbiguous({ ...read, writes: matching.versions });
     }
   }
 
-  /** Whether one of the reader's earlier writes explains the read. Only the latest one should. */
-  #showsOwnWrite(
+  /** Returns whether an earlier write of the reader explains the read. Reports it if the latest one does not. */
+  #checkOwnWrites(
     { step, value }: KeyRead,
-    { fits }: Fit,
+    { fits }: MatchingWrites,
     ownWrites: readonly number[],
     predicate?: Predicate,
   ): boolean {
@@ -229,7 +234,11 @@ class SourceFinder {
     else this.#findings.ambiguous(key, writes[0], writes[1]);
   }
 
-  #addUnexplained({ step, key, value }: KeyRead, { fits, dirty }: Fit, predicate?: Predicate): void {
+  #addUnexplained(
+    { step, key, value }: KeyRead,
+    { fits, dirty }: MatchingWrites,
+    predicate?: Predicate,
+  ): void {
     const { transactions, initial } = this.#keyHistory;
     const reader = this.#transactionAt(step);
     const isAbsentFromPredicate = value === undefined && predicate !== undefined;
@@ -248,12 +257,13 @@ class SourceFinder {
       this.#predicateFindings.miss(reader, predicate, () => others.map((version) => this.#valueAt(version)));
       return;
     }
+    // A read of nil fits no version only if the initial state has the key.
     if (value === undefined || value === null) {
       this.#predicateFindings.initMissed(reader, this.#transactionAt(initial), this.#valueAt(initial));
       return;
     }
     const ownWrites = this.#writesByTransaction.get(reader) ?? [];
-    if (ownWrites.some((write) => fits(this.#valueAt(write)))) this.#findings.future(key, reader, value);
+    if (ownWrites.some((write) => fits(this.#valueAt(write)))) this.#findings.futureRead(key, reader, value);
     else this.#findings.unexplained(key, reader, value, NO_STEP);
   }
 

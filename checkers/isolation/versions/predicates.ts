@@ -43,10 +43,11 @@ export function isInit({ f, value }: Operation): boolean {
 /** How the response to `init` contradicts its request. Completes "The response …". */
 export function findInitContradiction(request: Operation, { value }: Operation): string | undefined {
   const asked = new Map(Object.entries(request.value as JsonObject));
-  const wrong = Object.entries(isJsonObject(value) ? value : {}).find(
-    ([key, got]) => asked.has(key) && !equal(asked.get(key) ?? null, got),
-  );
-  return wrong && `has ${show(wrong[1])} for ${wrong[0]}, but the request has ${show(asked.get(wrong[0]))}`;
+  for (const [key, got] of Object.entries(isJsonObject(value) ? value : {})) {
+    if (asked.has(key) && !equal(asked.get(key) ?? null, got))
+      return `has ${show(got)} for ${key}, but the request has ${show(asked.get(key))}`;
+  }
+  return undefined;
 }
 
 /** Whether the operation occurs only in histories with predicate reads. */
@@ -76,10 +77,10 @@ export class Predicates implements Contents, SearchedHistory {
   constructor(transactions: Transactions, registers: Registers) {
     this.#transactions = transactions;
     this.#registers = registers;
-    for (let key = 0; key < transactions.keys.size; key++) this.#keyOf(transactions.keys.at(key));
+    for (let key = 0; key < transactions.keys.size; key++) this.#internKey(transactions.keys.at(key));
   }
 
-  /** The steps of an operation as reads and writes. Throws a UsageError if they make no sense. */
+  /** An operation's steps as reads and writes. Also records `init`s and predicates. Throws if a step is invalid. */
   stepsOf(entry: Operation, transaction: number): readonly PlainStep[] {
     const { index, key, f, value } = entry;
     if (key !== undefined) {
@@ -89,7 +90,11 @@ export class Predicates implements Contents, SearchedHistory {
     }
     if (isInit(entry)) {
       this.inits.add(transaction);
-      return Object.entries(value as object).map(([name, first]) => ['w', this.#keyOf(name), first as Json]);
+      return Object.entries(value as object).map(([name, first]) => [
+        'w',
+        this.#internKey(name),
+        first as Json,
+      ]);
     }
     if (!Array.isArray(value)) {
       throw new UsageError(
@@ -104,9 +109,9 @@ export class Predicates implements Contents, SearchedHistory {
     const parts: readonly (Json | undefined)[] = asList(step);
     const [f, key, value = null] = parts;
     if (key !== undefined) {
-      if (f === 'r' || f === 'read') return ['r', this.#keyOf(key), value];
-      if (f === 'w' || f === 'write' || f === 'insert') return ['w', this.#keyOf(key), value];
-      if (f === 'delete') return ['w', this.#keyOf(key), null];
+      if (f === 'r' || f === 'read') return ['r', this.#internKey(key), value];
+      if (f === 'w' || f === 'write' || f === 'insert') return ['w', this.#internKey(key), value];
+      if (f === 'delete') return ['w', this.#internKey(key), null];
       if (f === 'rp') return ['r', this.#registerPredicate(index, key), this.#requireFoundKeys(index, value)];
     }
     throw new UsageError(
@@ -116,9 +121,8 @@ export class Predicates implements Contents, SearchedHistory {
     );
   }
 
-  #keyOf(key: Json): Json {
-    const property = propertyOf(key);
-    return getOrInsert(this.#keys, property, () => key);
+  #internKey(key: Json): Json {
+    return getOrInsert(this.#keys, propertyOf(key), () => key);
   }
 
   #registerPredicate(index: number, given: Json): string {
@@ -152,7 +156,7 @@ export class Predicates implements Contents, SearchedHistory {
     }
     const { keys } = this.#transactions;
     const found = Object.entries(value ?? {}).map(
-      ([name, foundValue]) => [keys.idOf(this.#keyOf(name)), foundValue as Json] as const,
+      ([name, foundValue]) => [keys.idOf(this.#internKey(name)), foundValue as Json] as const,
     );
     const step = this.#transactions.addStep(transaction, key, READ, 0);
     this.searches.set(step, { predicate, found: new Map(found), value });

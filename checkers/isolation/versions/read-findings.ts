@@ -38,42 +38,27 @@ export class ReadFindings {
 
   /** An intermediate read (G1b): the writer itself later replaced the value, or appended more. */
   intermediate(key: number, reader: number, writer: number, value: Json): void {
-    const next = this.#wrote === 'appended' ? 'appended more' : 'replaced it';
-    this.#transactions.findings.add(
-      'G1b',
-      ['read-committed'],
-      [reader, writer],
-      () => {
-        return `T1 read ${show(value)} from ${this.#name(key)} before T2, which ${this.#wrote} it, ${next}`;
-      },
-      { key, value },
-    );
-    if (this.#wrote !== 'appended') return;
+    const { findings } = this.#transactions;
+    const isList = this.#wrote === 'appended';
+    const next = isList ? 'appended more' : 'replaced it';
+    const why = (): string =>
+      `T1 read ${show(value)} from ${this.#name(key)} before T2, which ${this.#wrote} it, ${next}`;
+    findings.add('G1b', ['read-committed'], [reader, writer], why, { key, value });
+    if (!isList) return;
     // As in Elle, each element counts as a version. So the reader comes both after the writer and before it.
-    this.#transactions.findings.add(
-      'G-single-item',
-      ['consistent-view', 'repeatable-read'],
-      [reader, writer],
-      () => {
-        return `T1 read the ${show(value)} that T2 appended to ${this.#name(key)}, but not the next element of T2`;
-      },
-    );
+    const whyCycle = (): string =>
+      `T1 read the ${show(value)} that T2 appended to ${this.#name(key)}, but not the next element of T2`;
+    findings.add('G-single-item', ['consistent-view', 'repeatable-read'], [reader, writer], whyCycle);
   }
 
-  future(key: number, reader: number, value: Json): void {
-    this.#transactions.findings.add(
-      'future-read',
-      ['read-committed'],
-      [reader],
-      () => {
-        return `T1 read ${show(value)} from ${this.#name(key)} before T1 itself ${this.#wrote} it`;
-      },
-      { key, value },
-    );
+  futureRead(key: number, reader: number, value: Json): void {
+    const why = (): string =>
+      `T1 read ${show(value)} from ${this.#name(key)} before T1 itself ${this.#wrote} it`;
+    this.#transactions.findings.add('future-read', ['read-committed'], [reader], why, { key, value });
   }
 
   /** `isCommitted`: whether the lists still disagree without the elements that may have been aborted. */
-  incompatible(
+  incompatibleReads(
     key: number,
     reader: number,
     value: readonly Json[],
@@ -81,37 +66,30 @@ export class ReadFindings {
     longest: readonly Json[],
     isCommitted: boolean,
   ): void {
-    this.#transactions.findings.add(
-      'incompatible-order',
-      levelsForbiddingDisorder(isCommitted),
-      [reader, other],
-      () => {
-        const at = forkOf(value, longest);
-        const shownRead = showAround(value, at);
-        const shownLongest = showAround(longest, at);
-        const fork = `element ${at + 1} is ${show(value[at])} for T1, but ${show(longest[at])} for T2`;
-        return `T1 read ${shownRead} from ${this.#name(key)}, and T2 read ${shownLongest}: ${fork}`;
-      },
-    );
+    const excludes = levelsForbiddingDisorder(isCommitted);
+    this.#transactions.findings.add('incompatible-order', excludes, [reader, other], () => {
+      const at = forkOf(value, longest);
+      const shownRead = showAround(value, at);
+      const shownLongest = showAround(longest, at);
+      const fork = `element ${at + 1} is ${show(value[at])} for T1, but ${show(longest[at])} for T2`;
+      return `T1 read ${shownRead} from ${this.#name(key)}, and T2 read ${shownLongest}: ${fork}`;
+    });
   }
 
-  reversed(key: number, writer: number): void {
+  reversedAppends(key: number, writer: number): void {
     const excludes = levelsForbiddingDisorder(this.#transactions.returned.at(writer) !== NEVER);
     this.#transactions.findings.add('incompatible-order', excludes, [writer], () => {
       return `reads of ${this.#name(key)} show the elements that T1 appended in a different order, or only later ones`;
     });
   }
 
-  repeated(key: number, reader: number, value: Json): void {
-    this.#transactions.findings.add(
-      'duplicate-elements',
-      ['read-uncommitted'],
-      [reader],
-      () => {
-        return `T1 read a list from ${this.#name(key)} with ${show(value)} more often than it was appended`;
-      },
-      { key, value },
-    );
+  duplicateElement(key: number, reader: number, value: Json): void {
+    const why = (): string =>
+      `T1 read a list from ${this.#name(key)} with ${show(value)} more often than it was appended`;
+    this.#transactions.findings.add('duplicate-elements', ['read-uncommitted'], [reader], why, {
+      key,
+      value,
+    });
   }
 
   dirtyUpdate(key: number, aborted: number, value: Json, writer: number, next: Json): void {

@@ -23,15 +23,7 @@ const HAS_READ = 1;
 const ABORTED_WRITE = 2;
 const CRASHED_WRITE = 3;
 const COMMITTED_WRITE = 4;
-
-/** Values are integer codes here (registers.ts). `initial` is the code of the initial value. */
-export function registerVersions(
-  transactions: Transactions,
-  initial: number,
-  decode: (code: number) => Json,
-): Versions {
-  return new RegisterVersions(transactions, initial, decode).find();
-}
+const isWrite = (action: number): boolean => action >= ABORTED_WRITE;
 
 /**
  * The number of first transactions that only set up the initial state, as PolySI and IsoVista record it. They write
@@ -42,13 +34,13 @@ export function countSetups(
   isInitial: (step: number) => boolean,
 ): number {
   let count = 0;
-  let end = 0;
+  let lastReturn = 0;
   for (let transaction = 0; transaction + 1 < length; transaction++) {
     for (let step = firstStep.at(transaction); step < endStep.at(transaction); step++) {
       if (steps.f.at(step) !== WRITE || !isInitial(step)) return count;
     }
-    end = Math.max(end, returned.at(transaction));
-    if (end < invoked.at(transaction + 1)) count = transaction + 1;
+    lastReturn = Math.max(lastReturn, returned.at(transaction));
+    if (lastReturn < invoked.at(transaction + 1)) count = transaction + 1;
   }
   return count;
 }
@@ -59,7 +51,7 @@ function writeAction(returned: number): number {
 }
 
 /** One row for each step, sorted by key. The writes of the first `setups` transactions count as nothing. */
-function rowsOf({ steps, returned }: Transactions, starts: Int32Array, setups: number): Int32Array {
+function buildRows({ steps, returned }: Transactions, starts: Int32Array, setups: number): Int32Array {
   const rows = new Int32Array(ROW_SIZE * steps.key.length);
   const next = starts.slice();
   for (let step = 0; step < steps.key.length; step++) {
@@ -80,7 +72,7 @@ function rowsOf({ steps, returned }: Transactions, starts: Int32Array, setups: n
 class ValueTable {
   /** The row that wrote the value, and that of a second transaction which may have written it too. */
   readonly write: Int32Array;
-  readonly second: Int32Array;
+  readonly secondWrite: Int32Array;
   readonly version: Int32Array;
   readonly #value: Int32Array;
   /** The generation in which each slot was filled. A new generation empties the table without clearing it. */
@@ -91,7 +83,7 @@ class ValueTable {
   constructor(valuesMax: number) {
     const slots = 4 * (valuesMax + 1);
     this.write = new Int32Array(slots);
-    this.second = new Int32Array(slots);
+    this.secondWrite = new Int32Array(slots);
     this.version = new Int32Array(slots);
     this.#value = new Int32Array(slots);
     this.#filledIn = new Int32Array(slots);
@@ -104,6 +96,7 @@ class ValueTable {
     this.#shift = Math.clz32(2 * values + 1);
   }
 
+  /** Finds the value's slot by linear probing, or fills a new one. The mask wraps around at the end of the table. */
   slotOf(value: number): number {
     let slot = Math.imul(value, 0x9e3779b1 | 0) >>> this.#shift;
     for (; this.#filledIn[slot] === this.#generation; slot = (slot + 1) & (-1 >>> this.#shift)) {
@@ -111,12 +104,13 @@ class ValueTable {
     }
     this.#filledIn[slot] = this.#generation;
     this.#value[slot] = value;
-    this.write[slot] = this.second[slot] = this.version[slot] = NONE;
+    this.write[slot] = this.secondWrite[slot] = this.version[slot] = NONE;
     return slot;
   }
 }
 
-class RegisterVersions {
+/** Values are integer codes here (registers.ts). `initial` is the code of the initial value. */
+export class RegisterVersions {
   readonly #transactions: Transactions;
   readonly #initial: number;
   readonly #decode: (code: number) => Json;
@@ -139,10 +133,9 @@ class RegisterVersions {
     this.#codes = new Ints(steps.key.length);
     this.#starts = starts;
     const setups = countSetups(transactions, (step) => steps.argument.at(step) === initial);
-    this.#rows = rowsOf(transactions, starts, setups);
-    this.#table = new ValueTable(
-      starts.subarray(1).reduce((most, end, key) => Math.max(most, end - starts[key]), 0),
-    );
+    this.#rows = buildRows(transactions, starts, setups);
+    const stepsPerKeyMax = starts.subarray(1).reduce((max, end, key) => Math.max(max, end - starts[key]), 0);
+    this.#table = new ValueTable(stepsPerKeyMax);
   }
 
   find(): Versions {
@@ -153,7 +146,7 @@ class RegisterVersions {
     // A crashed transaction took effect if any key shows it. So all keys are scanned before versions are made.
     if (returned.values.includes(NEVER)) {
       for (let key = 0; key < keys.size; key++)
-        this.#observe(ROW_SIZE * starts[key], ROW_SIZE * starts[key + 1]);
+        this.#markObservedWriters(ROW_SIZE * starts[key], ROW_SIZE * starts[key + 1]);
     }
     for (let key = 0; key < keys.size; key++)
       this.#makeVersions(key, ROW_SIZE * starts[key], ROW_SIZE * starts[key + 1]);
@@ -162,14 +155,14 @@ class RegisterVersions {
   }
 
   /** Records the transactions whose writes were read. */
-  #observe(start: number, end: number): void {
+  #markObservedWriters(start: number, end: number): void {
     const rows = this.#rows;
     const table = this.#table;
     this.#enterWrites(start, end);
     for (let row = start; row < end; row += ROW_SIZE) {
       if (rows[row + ACTION] !== HAS_READ || rows[row + VALUE] === this.#initial) continue;
       const slot = table.slotOf(rows[row + VALUE]);
-      const hasOneWriter = table.write[slot] !== NONE && table.second[slot] === NONE;
+      const hasOneWriter = table.write[slot] !== NONE && table.secondWrite[slot] === NONE;
       if (hasOneWriter) this.#transactions.observe(rows[table.write[slot] + TRANSACTION]);
     }
   }
@@ -180,12 +173,12 @@ class RegisterVersions {
     const table = this.#table;
     table.reset((end - start) / ROW_SIZE);
     for (let row = start; row < end; row += ROW_SIZE) {
-      if (rows[row + ACTION] < ABORTED_WRITE) continue;
+      if (!isWrite(rows[row + ACTION])) continue;
       const slot = table.slotOf(rows[row + VALUE]);
       const other = table.write[slot];
       if (other === NONE || rows[other + ACTION] === ABORTED_WRITE) table.write[slot] = row;
       else if (rows[row + TRANSACTION] !== rows[other + TRANSACTION] && rows[row + ACTION] !== ABORTED_WRITE)
-        table.second[slot] = row;
+        table.secondWrite[slot] = row;
     }
   }
 
@@ -212,7 +205,7 @@ class RegisterVersions {
       const value = rows[row + VALUE];
       // Only the last write of a transaction is a version. Its earlier values lead to the same version.
       if (writer === latest) this.#codes.set(version, value);
-      else version = this.#add(writer, value);
+      else version = this.#addVersion(writer, value);
       this.#table.version[this.#table.slotOf(value)] = version;
       latest = writer;
     }
@@ -220,7 +213,7 @@ class RegisterVersions {
       if (rows[row + ACTION] === HAS_READ) this.#addRead(key, row, initial);
   }
 
-  #add(writer: number, value: number): number {
+  #addVersion(writer: number, value: number): number {
     this.#codes.push(value);
     return this.#builder.add(writer);
   }
@@ -236,21 +229,24 @@ class RegisterVersions {
     const write = table.write[slot];
     const writeStep = write === NONE ? NONE : rows[write + STEP];
     const writer = write === NONE ? NO_WRITER : this.#writerOf(write);
-    if (table.second[slot] !== NONE)
-      this.#findings.ambiguous(key, writeStep, rows[table.second[slot] + STEP]);
-    else if (value === this.#initial) {
-      if (write === NONE || rows[write + ACTION] === ABORTED_WRITE)
-        this.#builder.read(reader, initial, readStep);
-      else this.#findings.initialValueRewritten(key, writeStep);
+    if (table.secondWrite[slot] !== NONE) {
+      this.#findings.ambiguous(key, writeStep, rows[table.secondWrite[slot] + STEP]);
+    } else if (value === this.#initial) {
+      const isRewritten = write !== NONE && rows[write + ACTION] !== ABORTED_WRITE;
+      if (isRewritten) this.#findings.initialValueRewritten(key, writeStep);
+      else this.#builder.read(reader, initial, readStep);
     } else if (version === NONE) {
       // No write that took effect has this value. It gets a version without a writer, so that it is reported once.
       this.#findings.unexplained(key, reader, this.#decode(value), writeStep);
-      table.version[slot] = this.#add(NO_WRITER, value);
+      table.version[slot] = this.#addVersion(NO_WRITER, value);
       this.#builder.read(reader, table.version[slot], readStep);
     } else if (writer === reader) {
-      if (writeStep > readStep) this.#findings.future(key, reader, this.#decode(value));
-    } else if (this.#codes.at(version) !== value)
-      this.#findings.intermediate(key, reader, writer, this.#decode(value));
-    else this.#builder.read(reader, version, readStep);
+      // A read of the transaction's own write gives no dependency.
+      if (writeStep > readStep) this.#findings.futureRead(key, reader, this.#decode(value));
+    } else {
+      const isWritersLastValue = this.#codes.at(version) === value;
+      if (isWritersLastValue) this.#builder.read(reader, version, readStep);
+      else this.#findings.intermediate(key, reader, writer, this.#decode(value));
+    }
   }
 }

@@ -6,7 +6,7 @@
 import type { Json } from '../../../harness/base/json.ts';
 import { Values } from '../../common/values.ts';
 import { nameOfKey } from './read-findings.ts';
-import { registerVersions } from './register-versions.ts';
+import { RegisterVersions } from './register-versions.ts';
 import {
   READ,
   READ_OWN,
@@ -59,7 +59,7 @@ export class Registers implements Contents {
   }
 
   versions(): Versions {
-    return registerVersions(this.#transactions, this.#initial, (code) => this.#valueOf(code));
+    return new RegisterVersions(this.#transactions, this.#initial, (code) => this.#valueOf(code)).find();
   }
 
   valueOf(step: number): Json {

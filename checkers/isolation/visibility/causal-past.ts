@@ -29,8 +29,8 @@ export function concludeFromCausalPast(
   order: KnownOrder,
   remainingMs: () => number,
 ): Method | undefined {
-  const past = pastOf(conclusions, part, order);
-  const { starts, places } = chainsOf(past);
+  const past = buildPast(conclusions, part, order);
+  const { starts, places } = splitIntoChains(past);
   // A pass visits all reads from the beginning of its chain on.
   const work = starts.subarray(0, -1).reduce((sum, at) => sum + past.key.length - past.starts[places[at]], 0);
   if (work > READS_PER_MS * remainingMs()) return undefined;
@@ -47,8 +47,8 @@ export function concludeFromCausalPast(
 }
 
 /**
- * What the transaction at each position saw directly. Its first read here stands for its session: the source is the
- * transaction before it, and the key is one that no transaction writes.
+ * The reads of the transaction at each position. `reader` and `source` hold positions. Each transaction has an extra
+ * first read that stands for its session: its source is the previous transaction, and its key is never written.
  */
 interface Past {
   readonly transaction: Int32Array;
@@ -59,8 +59,13 @@ interface Past {
   readonly source: Int32Array;
 }
 
-function pastOf({ footprints: { reads, versions } }: Conclusions, part: CyclicPart, order: KnownOrder): Past {
+function buildPast(
+  { footprints: { reads, versions } }: Conclusions,
+  part: CyclicPart,
+  order: KnownOrder,
+): Past {
   const { original, transactions, edges } = part;
+  const sessionKey = versions.keys;
   const position = new Int32Array(transactions);
   /** For each node, the position of the previous transaction of its session. */
   const sessionPredecessor = new Int32Array(part.nodes);
@@ -79,7 +84,7 @@ function pastOf({ footprints: { reads, versions } }: Conclusions, part: CyclicPa
     const member = original[node];
     if (member >= transactions) return;
     starts.push(key.length);
-    add(versions.keys, sessionPredecessor[node]);
+    add(sessionKey, sessionPredecessor[node]);
     for (let read = reads.starts[member]; read < reads.starts[member + 1]; read++) {
       // A source without a position lies on no cycle with its reader.
       add(reads.key[read], reads.source[read] === NO_WRITER ? NOWHERE : position[reads.source[read]]);
@@ -100,7 +105,7 @@ function pastOf({ footprints: { reads, versions } }: Conclusions, part: CyclicPa
 }
 
 /** The positions of each chain. Where a session has ended, a transaction that read from its end continues its chain. */
-function chainsOf({ starts, source }: Past): Groups {
+function splitIntoChains({ starts, source }: Past): Groups {
   const previous = gather(source, starts.subarray(0, -1));
   /** The position that follows each one in its chain. */
   const next = new Int32Array(previous.length);
@@ -126,13 +131,12 @@ class ChainPass {
   readonly #past: Past;
   /** For each position, the latest one of the chain that it sees or is. */
   readonly #clock: Int32Array;
-  /** The positions of the chain that wrote each key so far. They lie from the key's first version up to its `#end`. */
+  /** The chain's writers of each key so far. A key's range starts at the number of its first version. */
   readonly #writers: Int32Array;
-  readonly #end: Int32Array;
-  /** For each key, the last of them. */
-  readonly #latest: Int32Array;
-  /** Reads whose key the chain wrote after all that their source saw. */
-  readonly #suspects: Int32Array;
+  readonly #writersEnd: Int32Array;
+  readonly #latestWriter: Int32Array;
+  /** The reads that may give a conclusion: the chain has a writer of their key that their source does not see. */
+  readonly #candidates: Int32Array;
 
   constructor(conclusions: Conclusions, past: Past) {
     const { keys, first } = conclusions.footprints.versions;
@@ -140,9 +144,9 @@ class ChainPass {
     this.#past = past;
     this.#clock = new Int32Array(past.transaction.length);
     this.#writers = new Int32Array(first[keys]);
-    this.#suspects = new Int32Array(past.key.length);
-    this.#end = first.slice();
-    this.#latest = new Int32Array(keys + 1);
+    this.#candidates = new Int32Array(past.key.length);
+    this.#writersEnd = first.slice();
+    this.#latestWriter = new Int32Array(keys + 1);
   }
 
   run(chain: Int32Array): void {
@@ -155,52 +159,48 @@ class ChainPass {
       this.#clock[at] = at;
       for (let write = writes.starts[member]; write < writes.starts[member + 1]; write++) {
         const key = writes.key[write];
-        if (this.#latest[key] === NOWHERE) written.push(key);
-        this.#latest[key] = this.#writers[this.#end[key]++] = at;
+        if (this.#latestWriter[key] === NOWHERE) written.push(key);
+        this.#latestWriter[key] = this.#writers[this.#writersEnd[key]++] = at;
       }
-      const suspects = this.#advance(
-        at + 1,
-        place + 1 < chain.length ? chain[place + 1] + 1 : this.#clock.length,
-      );
-      for (let suspect = 0; suspect < suspects; suspect++) this.#conclude(this.#suspects[suspect]);
+      // The clocks can be computed up to and including the chain's next transaction, whose writes do not count yet.
+      const end = place + 1 < chain.length ? chain[place + 1] + 1 : this.#clock.length;
+      const candidates = this.#advance(at + 1, end);
+      for (let index = 0; index < candidates; index++) this.#conclude(this.#candidates[index]);
     }
     for (const key of written) {
-      this.#latest[key] = NOWHERE;
-      this.#end[key] = versions.first[key];
+      this.#latestWriter[key] = NOWHERE;
+      this.#writersEnd[key] = versions.first[key];
     }
   }
 
   /**
-   * Computes the clocks of these positions, and returns the number of suspects among their reads. This loop takes most
-   * of the time. Its arithmetic takes a maximum without a branch, which no processor could predict.
+   * Computes the clocks of these positions, and returns the number of candidates among their reads. This loop takes
+   * most of the time. Its arithmetic takes a maximum without a branch, which no processor could predict.
    */
   #advance(from: number, to: number): number {
     const { starts, reader, key, source } = this.#past;
     const clock = this.#clock;
-    const latest = this.#latest;
-    const suspects = this.#suspects;
+    const latest = this.#latestWriter;
+    const candidates = this.#candidates;
     let count = 0;
     for (let read = starts[from], end = starts[to]; read < end; read++) {
       const known = clock[source[read]];
       const gain = (known - clock[reader[read]]) | 0;
       // The same as `clock[reader] = Math.max(known, clock[reader])`.
       clock[reader[read]] = known - (gain & (gain >> 31));
-      if (latest[key[read]] > known) suspects[count++] = read;
+      if (latest[key[read]] > known) candidates[count++] = read;
     }
     return count;
   }
 
-  /**
-   * Finds the chain's last writer of the key that the reader sees. If the source does not see it, it came before the
-   * source.
-   */
+  /** Concludes that the chain's last writer that the reader sees came before the source, unless the source sees it. */
   #conclude(read: number): void {
     const { transaction, starts, reader, source } = this.#past;
     const { footprints } = this.#conclusions;
     const at = reader[read];
     const key = this.#past.key[read];
     const first = footprints.versions.first[key];
-    const end = lowerBound(this.#writers, this.#clock[at] + 1, first, this.#end[key]);
+    const end = lowerBound(this.#writers, this.#clock[at] + 1, first, this.#writersEnd[key]);
     if (end === first || this.#writers[end - 1] <= this.#clock[source[read]]) return;
     const writer = transaction[this.#writers[end - 1]];
     // The read's number in `footprints.reads`, which lacks the first read that stands for the session.

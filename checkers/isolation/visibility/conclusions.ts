@@ -16,6 +16,10 @@ import { NEVER, type Transactions } from '../versions/transactions.ts';
 import { NO_WRITER } from '../versions/versions.ts';
 
 const NONE = -1;
+/** A lookup of a write is a binary search, which costs about as much as walking over this many writes. */
+const LOOKUP_COST = 4;
+
+type ReadPattern = 'seen-then-missed' | 'partly-seen';
 
 /** `reader` saw `earlier`, and still read the key from `later`. So `earlier` came before `later`. */
 export interface Conclusion {
@@ -46,48 +50,50 @@ export class Conclusions {
   draw(read: number, earlier: number, written: number): void {
     const { key, version, source } = this.footprints.reads;
     if (earlier === source[read]) return;
-    const ordered = this.footprints.versions.ordered[key[read]];
-    if (version[read] < ordered) {
-      if (written > version[read]) this.missed ??= { ...this.#of(read, earlier), later: NO_WRITER };
-    } else if (written >= ordered && source[read] !== NO_WRITER) {
+    // A key's ordered versions have the lowest numbers, and precede its versions of unknown order.
+    const firstUnordered = this.footprints.versions.ordered[key[read]];
+    if (version[read] < firstUnordered) {
+      if (written > version[read])
+        this.missed ??= { ...this.#conclusionAbout(read, earlier), later: NO_WRITER };
+    } else if (written >= firstUnordered && source[read] !== NO_WRITER) {
       this.earlier.push(earlier);
       this.read.push(read);
     }
   }
 
-  /** The conclusions behind these edges. */
-  behind(edges: readonly { readonly from: number; readonly to: number }[]): readonly Conclusion[] {
+  /** The conclusions that gave these edges. */
+  findFor(edges: readonly { readonly from: number; readonly to: number }[]): readonly Conclusion[] {
     const wanted = new Map(edges.map(({ from, to }) => [from, to]));
     const found: Conclusion[] = [];
     for (let at = 0; at < this.read.length; at++) {
       const earlier = this.earlier.at(at);
       if (wanted.get(earlier) !== this.footprints.reads.source[this.read.at(at)]) continue;
       wanted.delete(earlier);
-      found.push(this.#of(this.read.at(at), earlier));
+      found.push(this.#conclusionAbout(this.read.at(at), earlier));
     }
     return found;
   }
 
-  #of(read: number, earlier: number): Conclusion {
+  #conclusionAbout(read: number, earlier: number): Conclusion {
     const { starts, key, source } = this.footprints.reads;
     return { earlier, later: source[read], reader: lowerBound(starts, read + 1) - 1, key: key[read] };
   }
 }
 
 /**
- * Draws conclusions from the transactions that each reader read from. With `inOrder`, only its earlier reads count.
+ * Draws conclusions from the transactions that each reader read from. The patterns are explained above.
  *
  * To find the keys that a reader and its source share, it walks the shorter of their two lists. That keeps the work at
  * O(n^1.5) (Møldrup and Pavlogiannis, "AWDIT: An Optimal Weak Database Isolation Tester", 2025).
  */
-export function concludeFromReads(conclusions: Conclusions, readers: Int32Array, inOrder: boolean): void {
-  const sources = new SourceWalk(conclusions, inOrder);
+export function concludeFromReads(conclusions: Conclusions, readers: Int32Array, pattern: ReadPattern): void {
+  const sources = new SourceWalk(conclusions, pattern);
   readers.forEach((reader) => sources.walk(reader));
 }
 
 class SourceWalk {
   readonly #conclusions: Conclusions;
-  readonly #inOrder: boolean;
+  readonly #onlyEarlierReadsCount: boolean;
   /**
    * The reader's first read of each key, and its earliest read from each source. The arrays are not cleared between
    * readers: an entry below `#start` belongs to an earlier reader.
@@ -97,9 +103,9 @@ class SourceWalk {
   #start = 0;
   #end = 0;
 
-  constructor(conclusions: Conclusions, inOrder: boolean) {
+  constructor(conclusions: Conclusions, pattern: ReadPattern) {
     this.#conclusions = conclusions;
-    this.#inOrder = inOrder;
+    this.#onlyEarlierReadsCount = pattern === 'seen-then-missed';
     this.#readOfKey = new Int32Array(conclusions.footprints.versions.keys).fill(NONE);
     this.#readOfSource = new Int32Array(conclusions.footprints.reads.starts.length).fill(NONE);
   }
@@ -128,9 +134,7 @@ class SourceWalk {
     const { footprints } = this.#conclusions;
     const { reads, writes } = footprints;
     const last = writes.starts[source + 1];
-    // Each lookup of a write is a binary search, so it pays only if the source has far more writes than the reader has
-    // reads.
-    if (last - writes.starts[source] > 4 * (this.#end - this.#start)) {
+    if (last - writes.starts[source] > LOOKUP_COST * (this.#end - this.#start)) {
       for (let read = this.#start; read < this.#end; read++) {
         const written = footprints.writeOf(source, reads.key[read]);
         if (written !== undefined) this.#draw(read, source, written);
@@ -139,6 +143,7 @@ class SourceWalk {
     }
     for (let write = writes.starts[source]; write < last; write++) {
       const key = writes.key[write];
+      // A transaction's reads of one key are adjacent.
       let read = this.#readOfKey[key];
       for (; read >= this.#start && read < this.#end && reads.key[read] === key; read++) {
         if (reads.source[read] !== source) this.#draw(read, source, writes.version[write]);
@@ -147,7 +152,8 @@ class SourceWalk {
   }
 
   #draw(read: number, source: number, written: number): void {
-    const hasSeen = !this.#inOrder || this.#stepOf(read) > this.#stepOf(this.#readOfSource[source]);
+    const hasSeen =
+      !this.#onlyEarlierReadsCount || this.#stepOf(read) > this.#stepOf(this.#readOfSource[source]);
     if (hasSeen) this.#conclusions.draw(read, source, written);
   }
 
@@ -165,12 +171,9 @@ export function concludeFromSessions(
 ): void {
   const { footprints } = conclusions;
   const { reads, writes } = footprints;
-  const numbers = new Map<number, number>();
-  const sessions = members.map((member) => {
-    if (!numbers.has(process.at(member))) numbers.set(process.at(member), numbers.size);
-    return numbers.get(process.at(member)) as number;
-  });
-  const { starts, places } = groupBy(sessions, numbers.size);
+  const sessionOf = new Map<number, number>();
+  const sessions = members.map((member) => sessionOf.getOrInsert(process.at(member), sessionOf.size));
+  const { starts, places } = groupBy(sessions, sessionOf.size);
   const sorted = gather(members, places);
   /** For each key, the place in `sorted` of its latest writer, and the version. */
   const writer = new Int32Array(footprints.versions.keys).fill(NONE);
@@ -180,7 +183,8 @@ export function concludeFromSessions(
     const member = sorted[place];
     for (let read = reads.starts[member]; read < reads.starts[member + 1]; read++) {
       const key = reads.key[read];
-      if (writer[key] >= starts[session]) conclusions.draw(read, sorted[writer[key]], written[key]);
+      const isWrittenInSession = writer[key] >= starts[session];
+      if (isWrittenInSession) conclusions.draw(read, sorted[writer[key]], written[key]);
     }
     // A transaction whose outcome is unknown may take effect after the next ones.
     if (returned.at(member) === NEVER) continue;
