@@ -184,8 +184,8 @@ export interface ClientSockets {
    * called each time that a driver sends the step's request again by itself.
    */
   during<T>(step: string, work: () => Promise<T>, onDriverRetry?: () => void): Promise<T>;
-  /** Whether the client's latest step may have written a byte to any connection, apart from `beyond` known requests. */
-  hasSent(beyond?: number): boolean;
+  /** Whether the client's latest step may have written a byte to any connection, apart from this many requests. */
+  hasSent(knownRequests?: number): boolean;
   /** The sockets that have sent and received since the latest step began, except those that carry HTTP/1. */
   listTraffic(): CountedTraffic[];
   /** Ends the sockets that the client left open. */
@@ -223,7 +223,7 @@ export interface ClientTroubles {
 export interface SystemUsers extends Pick<Access, 'session'> {
   /** The functions that the target has called in this run. */
   readonly called: Set<'user' | 'session'>;
-  /** Returns a function that restores the users of this moment, with their cookies and headers. */
+  /** Saves all users with their cookies and headers, and returns a function that restores them. */
   mark(): () => void;
 }
 
@@ -250,11 +250,11 @@ export interface SystemAccess {
   /** Precedes every key. Empty, unless the cluster may hold data from before this run. */
   readonly keyPrefix: string;
   access(node: NodeId, timeoutMs: number): Access;
-  /** Aborts if the barrier refuses a connection to one of the user's own databases. `collect` then says which. */
+  /** Aborts if the application tries to connect to one of the user's own databases. `Cluster.collect` says which. */
   readonly refused?: AbortSignal;
   /** Calls a function of the target that gets no `Access`, such as an invariant, behind the barrier. */
   readonly runHook?: <T>(hook: () => T) => T;
-  /** The node or bystander that a client reaches at this address, `host:port`. */
+  /** The node, or service without faults, that a client reaches at this address, `host:port`. */
   findNode(address: string): NodeId | undefined;
   readonly users: SystemUsers;
   /** Whether the harness has killed the node, and has not started it again. */
@@ -269,7 +269,7 @@ export interface SystemAccess {
   readonly operator?: Operator;
   /** Present if the Node instances are traced (external/origins). */
   readonly tracer?: object | undefined;
-  /** Empty unless the plan has `prepareFileGuard`. */
+  /** Empty unless `ClusterPlan.prepareFileGuard` is present. */
   listGuardedPrograms?(): readonly GuardedProgram[];
   /** The databases that invariants can query. */
   databases?(): readonly DatabaseAddress[];

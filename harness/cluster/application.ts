@@ -22,11 +22,9 @@ export interface StatementTrouble {
   readonly kind: 'delay' | 'idle' | 'reply' | 'transaction' | 'commit';
   /** The instances whose connections it affects. */
   readonly from: readonly NodeId[];
-  /**
-   * The fault always affects its first opportunity and the `turns` of each type of commit, and this share of the rest.
-   */
+  /** The share of opportunities that the fault takes, in addition to the first and to those that `turns` demands. */
   readonly share: number;
-  /** How many replies each type of commit is certain to lose. Default: 1. */
+  /** For `commit`: how many replies are always lost for each type of transaction. Default: 1. */
   readonly turns?: number | undefined;
   /** The longest delay of a statement. */
   readonly delayMs: number;
@@ -81,6 +79,7 @@ export interface TracedStatement extends Statement, Position {
   readonly id: number;
   /** The same as `traits.template`, except that a commit is named after the last write of its transaction. */
   readonly template: string;
+  /** The name by which `Application.gate` selects this statement. */
   readonly pollName: string;
   readonly traits: Traits;
   readonly reading: Reading;
@@ -125,12 +124,11 @@ export interface Application {
    * With `isPatient`, also if a type is about to lose another of its `turns`, or to be retried for the last time.
    */
   awaitsCommit(isPatient?: boolean): Promise<boolean>;
+  /** The services to whose proxy an instance has connected. */
   listUsedServices(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */
   resetConnections(instance: NodeId): Promise<number>;
-  /**
-   * Breaks the instance's open and new connections until the returned function is called, which returns their number.
-   */
+  /** Breaks the instance's open and new connections. The returned function ends that, and returns their number. */
   turnAway(instance: NodeId): Promise<() => Promise<number>>;
   /** Makes the proxy of a database accept or refuse connections. Ignores other nodes. */
   setReachable(node: NodeId, isUp: boolean): Promise<void>;
@@ -138,11 +136,13 @@ export interface Application {
   steer(breakpoint?: Breakpoint): Promise<void>;
   /** Makes the polls with these names wait at their proxies, and lets all others go. */
   gate(names: readonly string[]): Promise<void>;
+  /** Lets one poll that `gate` has stopped go on. `id` is its `TracedStatement.id`. */
   admit(service: NodeId, id: number): Promise<void>;
   /** Discards the held and gated statements of an instance that has been killed. */
   drop(instance: NodeId): Promise<void>;
   /** The names of the statements with which instances had looked for jobs before the first `steer`. */
   listEarlyPolls(): Promise<string[]>;
+  /** The nodes that have connected to a proxy. */
   listCallers(): Promise<NodeId[]>;
   /** The statements since `steer`, as one trace for each of `services`. */
   takeTraces(): Promise<Trace[]>;

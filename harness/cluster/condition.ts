@@ -30,16 +30,15 @@ interface Effects {
 
 type Kind = keyof Effects;
 type ConditionOfKind<K extends Kind> = Extract<Condition, { readonly of: K }>;
-type Place<K extends Kind> = K extends 'links' ? Link : NodeId;
+type Subject<K extends Kind> = K extends 'links' ? Link : NodeId;
+type Changes<K extends Kind> = readonly (readonly [Subject<K>, Effects[K]])[];
 
 interface Rules<K extends Kind> {
+  /** The effect on a link or node that no condition disturbs. */
   readonly none: Effects[K];
   readonly add: (a: Effects[K], b: Effects[K]) => Effects[K];
-  readonly effects: (condition: ConditionOfKind<K>) => Iterable<readonly [Place<K>, Effects[K]]>;
-  readonly apply: (
-    cluster: FullCluster,
-    changes: readonly (readonly [Place<K>, Effects[K]])[],
-  ) => Promise<void>;
+  readonly effects: (condition: ConditionOfKind<K>) => Iterable<readonly [Subject<K>, Effects[K]]>;
+  readonly apply: (cluster: FullCluster, changes: Changes<K>) => Promise<void>;
 }
 
 const KINDS: { readonly [K in Kind]: Rules<K> } = {
@@ -86,10 +85,10 @@ const KINDS: { readonly [K in Kind]: Rules<K> } = {
 /** The sum of all conditions of this kind on a link or node: `effectOf('clocks', 'n1', ledger.conditions())`. */
 export function effectOf<K extends Kind>(
   kind: K,
-  place: Place<K>,
+  subject: Subject<K>,
   conditions: readonly Condition[],
 ): Effects[K] {
-  return sumEffects(kind, conditions).get(toKey(place)) ?? KINDS[kind].none;
+  return sumEffects(kind, conditions).get(toKey(subject)) ?? KINDS[kind].none;
 }
 
 /** The sum of all conditions of this kind on each link or node that one of them disturbs, by `toKey`. */
@@ -98,10 +97,10 @@ function sumEffects<K extends Kind>(kind: K, conditions: readonly Condition[]): 
   const sums = new Map<string, Effects[K]>();
   for (const condition of conditions) {
     if (condition.of !== kind) continue;
-    // A condition counts once for a place, even if it names the place twice.
+    // A condition counts once for a subject, even if it names the subject twice.
     const seen = new Set<string>();
-    for (const [place, effect] of effects(condition as ConditionOfKind<K>)) {
-      const key = toKey(place);
+    for (const [subject, effect] of effects(condition as ConditionOfKind<K>)) {
+      const key = toKey(subject);
       if (!seen.has(key)) sums.set(key, add(sums.get(key) ?? none, effect));
       seen.add(key);
     }
@@ -118,12 +117,13 @@ export function applyConditions<K extends Kind>(
   const kind: K = changed.of;
   const { none, effects, apply } = KINDS[kind];
   const sums = sumEffects(kind, conditions);
-  const changes = Array.from(effects(changed), ([place]) => [place, sums.get(toKey(place)) ?? none] as const);
+  const getSum = (subject: Subject<K>): Effects[K] => sums.get(toKey(subject)) ?? none;
+  const changes: Changes<K> = [...effects(changed)].map(([subject]) => [subject, getSum(subject)]);
   return apply(cluster, changes);
 }
 
-function toKey(place: Link | NodeId): string {
-  return typeof place === 'string' ? place : linkName(place);
+function toKey(subject: Link | NodeId): string {
+  return typeof subject === 'string' ? subject : linkName(subject);
 }
 
 function oneByOne<Effect>(
@@ -135,10 +135,7 @@ function oneByOne<Effect>(
 }
 
 /** Gives links of equal shape to the runtime in one call, because some runtimes shape several links at once. */
-async function shapeTogether(
-  cluster: FullCluster,
-  changes: readonly (readonly [Link, LinkShape])[],
-): Promise<void> {
+async function shapeTogether(cluster: FullCluster, changes: Changes<'links'>): Promise<void> {
   const groups = Map.groupBy(changes, ([, shape]) => JSON.stringify(shape));
   for (const group of groups.values()) {
     const links = group.map(([link]) => link);
@@ -180,13 +177,13 @@ function addTroubles(a: DiskTrouble, b: DiskTrouble): DiskTrouble {
   return defined({
     full: combine(a.full, b.full, (one, other) => one || other),
     failing: combine(a.failing, b.failing, combineChances),
-    // If two faults make different operations fail, all those operations fail with the combined probability.
-    failingOn: failingOnBoth(a, b),
+    failingOn: uniteFailingOperations(a, b),
     slowMs: sum(a.slowMs, b.slowMs),
   });
 }
 
-function failingOnBoth(a: DiskTrouble, b: DiskTrouble): readonly DiskOperation[] | undefined {
+/** The operations that either trouble makes fail. As in `DiskTrouble`, undefined means all operations. */
+function uniteFailingOperations(a: DiskTrouble, b: DiskTrouble): readonly DiskOperation[] | undefined {
   const failing = [a, b].filter((trouble) => trouble.failing !== undefined);
   if (failing.some(({ failingOn }) => failingOn === undefined)) return undefined;
   const operations = failing.flatMap(({ failingOn = [] }) => failingOn);

@@ -2,8 +2,6 @@
  * Computes damage to the files of a disk: which bits, lengths and blocks change. The result is a list of small edits,
  * which each runtime applies in its own way to real files, files in a container or simulated ones. So a file that the
  * node is writing to changes only in the few damaged bytes.
- *
- * A "place" is a number in [0, 1): a relative position in the bytes of all files, concatenated in the given order.
  */
 import type { BlockPlace, FlippedBit, SwappedBlocks, TruncatedFile } from './cluster.ts';
 
@@ -15,6 +13,7 @@ export interface Bytes {
 
 export type Contents = ReadonlyMap<string, Bytes>;
 
+/** Overwrites bytes of a file, or truncates it to `length`. */
 export type Edit =
   | { readonly file: string; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly file: string; readonly length: number };
@@ -48,9 +47,11 @@ export function unflipBits(contents: Contents, bits: readonly FlippedBit[]): rea
   const files = new EditedFiles(contents);
   // Last flip first, because several flips may have hit the same byte.
   for (const { file, offset, was, is } of bits.toReversed()) {
-    const bit = was ^ is;
-    const now = files.has(file, offset) ? files.byte(file, offset) : undefined;
-    if (now !== undefined && (now & bit) === (is & bit)) files.write(file, offset, Uint8Array.of(now ^ bit));
+    if (offset >= files.size(file)) continue;
+    const mask = was ^ is;
+    const now = files.byte(file, offset);
+    const isStillFlipped = (now & mask) === (is & mask);
+    if (isStillFlipped) files.write(file, offset, Uint8Array.of(now ^ mask));
   }
   return files.edits;
 }
@@ -97,6 +98,7 @@ function blockBytes(total: number): number {
   return Math.min(BLOCK_BYTES, 2 ** Math.floor(Math.log2(Math.max(1, total / BLOCKS_MIN))));
 }
 
+/** Collects edits without changing the files. Reads see the edits that were made so far. */
 class EditedFiles {
   readonly edits: Edit[] = [];
   readonly #contents: Contents;
@@ -113,10 +115,6 @@ class EditedFiles {
 
   size(file: string): number {
     return this.#sizes.get(file) ?? 0;
-  }
-
-  has(file: string, offset: number): boolean {
-    return offset < this.size(file);
   }
 
   byte(file: string, offset: number): number {

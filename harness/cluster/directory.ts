@@ -25,6 +25,7 @@ const ZEROS = Buffer.alloc(65_536);
 
 export class Directory {
   readonly path: string;
+  /** For each flipped bit, the identity of its file, so that `unflip` spares a new file of the same name. */
   readonly #flippedIn = new Map<string, string>();
   readonly #chosenFiles = new Set<string>();
 
@@ -45,11 +46,11 @@ export class Directory {
     this.#damage((files) => {
       const isInSameFile = (bit: FlippedBit): boolean =>
         this.#flippedIn.get(toKey(bit)) === files.get(bit.file)?.identity;
-      const kept = bits.filter(isInSameFile);
+      const flips = bits.filter(isInSameFile);
       // Damage may be repaired long after it was done, when the program has used the byte for something else.
       const isUnchanged = ({ file, offset }: FlippedBit): boolean =>
-        kept.some((bit) => bit.file === file && bit.offset === offset && bit.is === this.byte(file, offset));
-      return { edits: unflipBits(files, kept.filter(isUnchanged)), done: [] };
+        flips.some((bit) => bit.file === file && bit.offset === offset && bit.is === this.byte(file, offset));
+      return { edits: unflipBits(files, flips.filter(isUnchanged)), done: [] };
     });
     for (const bit of bits) this.#flippedIn.delete(toKey(bit));
   }
@@ -88,10 +89,10 @@ export class Directory {
     const chosenByFolder = Map.groupBy(this.#chosenFiles, (name) => dirname(name));
     const weigh = ([name, { length }]: [string, Bytes]): number =>
       length / FOLDER_DISCOUNT ** (chosenByFolder.get(dirname(name))?.length ?? 0);
-    let rest = createRandom(places.join()).next() * sum([...recent].map(weigh));
+    let remainingWeight = createRandom(places.join()).next() * sum([...recent].map(weigh));
     for (const [name, bytes] of recent) {
-      rest -= weigh([name, bytes]);
-      if (rest >= 0) continue;
+      remainingWeight -= weigh([name, bytes]);
+      if (remainingWeight >= 0) continue;
       this.#chosenFiles.add(name);
       return new Map([[name, bytes]]);
     }
@@ -123,7 +124,8 @@ export class Directory {
     return entries.flatMap((entry) => {
       const name = join(parent, entry.name);
       if (entry.isDirectory()) return this.#listFiles(name);
-      return entry.isFile() && (parent !== '' || !name.startsWith('.')) ? [name] : [];
+      const belongsToRuntime = parent === '' && name.startsWith('.');
+      return entry.isFile() && !belongsToRuntime ? [name] : [];
     });
   }
 }
@@ -151,6 +153,7 @@ class OpenFile implements Bytes {
     return bytes;
   }
 
+  /** The file without its preallocated zeros. Reads backwards, up to the last byte that is not zero. */
   usedPart(): Bytes {
     let used = 0;
     for (let end = this.length; end > 0 && used === 0; end -= ZEROS.length) {

@@ -106,8 +106,7 @@ export function requiredAbilities({ needs, explicit }: FamilyNeeds, kind: string
 
 /** Why the cluster cannot inject this kind into its system, if it cannot. */
 export function findLack(family: FamilyNeeds, kind: string, lacks: Cluster['lacks']): string | undefined {
-  if (lacks === undefined) return undefined;
-  const reasons = requiredAbilities(family, kind).map((ability) => lacks[ability]);
+  const reasons = requiredAbilities(family, kind).map((ability) => lacks?.[ability]);
   return reasons.find(Boolean);
 }
 

@@ -37,10 +37,10 @@ export interface StreamedResponse extends ResponseHead {
   readonly body: Readable;
 }
 
+/** Gets the parts of one response. The last call is `end` or `fail`. */
 interface Receiver {
   start(head: ResponseHead, flow: Dispatcher.DispatchController): void;
-  /** Returns false to pause the connection. */
-  take(chunk: Buffer): boolean;
+  take(chunk: Buffer, flow: Dispatcher.DispatchController): void;
   end(): void;
   fail(isSent: boolean, error: Error): void;
 }
@@ -84,7 +84,7 @@ export class HttpPool {
       const stopTimer = startTimer(timeoutMs, () => cancel(`no answer within ${timeoutMs} ms`));
       const cancel = this.#send(request, {
         start: (given) => (head = given),
-        take: (chunk) => chunks.push(chunk) > 0,
+        take: (chunk) => chunks.push(chunk),
         end() {
           stopTimer();
           const { status, headers } = head;
@@ -123,7 +123,9 @@ export class HttpPool {
           flow = controller;
           resolve({ isSent: true, response: { ...head, body } });
         },
-        take: (chunk) => body.push(chunk),
+        take(chunk, controller) {
+          if (!body.push(chunk)) controller.pause();
+        },
         end: () => body.push(null),
         fail(isSent, error) {
           body.destroy(error);
@@ -164,11 +166,10 @@ export class HttpPool {
       {
         onRequestStart: () => (state = 'sent'),
         onResponseStart(controller, status, headers) {
+          // A 1xx response only precedes the real one.
           if (status >= 200) receiver.start({ status, headers: toResponseHeaders(headers) }, controller);
         },
-        onResponseData(controller, chunk) {
-          if (!receiver.take(chunk)) controller.pause();
-        },
+        onResponseData: (controller, chunk) => receiver.take(chunk, controller),
         onResponseEnd: () => {
           // undici takes a reset for the end of a body that has no length, although a part may be missing.
           if (connection.socket?.errored) fail(connection.socket.errored);
@@ -212,7 +213,7 @@ function close({ client, socket }: Connection, error: Error): void {
   socket?.destroy();
 }
 
-/** Behind a proxy, a certificate must still be for the node's own host. */
+/** If an IP address is dialled, such as a proxy's, the certificate must still be for the host of `address`. */
 function connectTls(options: ConnectionOptions, address: string): Socket {
   const tls = process.getBuiltinModule('node:tls');
   const { host } = hostAndPort(address);

@@ -80,10 +80,9 @@ interface NodeTracker {
 
 function trackNodes(tracker: MemberTracker): NodeTracker {
   const affected = new NodeCounter();
-  const healthy = (): NodeId[] => tracker.members().filter((node) => !affected.has(node));
   let upheavals = 0;
   return {
-    healthy,
+    healthy: () => tracker.members().filter((node) => !affected.has(node)),
     noteUpheaval() {
       upheavals++;
     },
@@ -93,6 +92,7 @@ function trackNodes(tracker: MemberTracker): NodeTracker {
   };
 }
 
+/** A set in which a node stays until it has been removed as often as it was added. */
 class NodeCounter {
   readonly #marks: NodeId[] = [];
 
@@ -190,9 +190,8 @@ interface DiskTracker {
   /** Notes damage that outlasts its fault. `repair` is called if the node ever fails to start, or dies by itself. */
   leaveDamage(node: NodeId, repair: () => Promise<void>): void;
   /**
-   * Starts a node that is down, as `Cluster.restart` does. Resolves also if a node with a broken disk fails to start.
-   * The fault that broke the disk restarts the node when it heals. If it has healed during the start, this tries again.
-   * Resolves as well if a node that a fault slows is still starting when the runtime's time is up.
+   * Starts a node that is down, as `Cluster.restart` does. Does not reject if a fault explains why the start failed:
+   * the node's disk is broken, or the node is slowed and still starting.
    */
   restart(node: NodeId, version?: string): Promise<void>;
   /**
@@ -223,10 +222,13 @@ function trackDisks(cluster: Cluster, tracker: NodeTracker, imposed: ConditionTr
       await cluster.restart(node, version);
       if (healthySinceRestart.has(node) && !repairs.has(node)) brokenSinceStart.delete(node);
     } catch (error) {
-      if (isSlowed(node, imposed.conditions()) && (await cluster.state(node)) === 'running') return;
+      const isStillStarting =
+        isSlowed(node, imposed.conditions()) && (await cluster.state(node)) === 'running';
+      if (isStillStarting) return;
       if (repairs.has(node)) return restartRepaired(node, version);
-      // A start that fails on a healthy disk is the program's bug. If the disk has healed meanwhile, try again.
+      // A start that fails on a healthy disk is the program's bug.
       if (healthySinceRestart.has(node)) throw error;
+      // The fault that broke the disk restarts the node when it heals, unless it has healed during this start.
       if (!brokenDisks.has(node)) await restart(node, version);
     }
   };
@@ -278,8 +280,11 @@ function trackMembers(cluster: FullCluster, membership: Membership | undefined):
   const survey = async (): Promise<MembershipView | undefined> => {
     const views = await Promise.all([...nodes, ...spares].map((node) => membership.view(cluster, node)));
     const merged = mergeViews(views.filter((view) => view !== undefined));
-    // The members change only by a decided view that is not older than the last, as a removed node's view may be.
-    if (merged !== undefined && merged.epoch >= latestEpoch) ({ members, epoch: latestEpoch } = merged);
+    // An older view is ignored, because it may come from a node that has been removed.
+    if (merged !== undefined && merged.epoch >= latestEpoch) {
+      members = merged.members;
+      latestEpoch = merged.epoch;
+    }
     return merged;
   };
   return {

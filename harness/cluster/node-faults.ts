@@ -68,13 +68,13 @@ export class NodeFaultInjector {
       this.#activeAmbushes.set(ambush, { id, node, died });
       await this.#change(node, { ambush: { ...ambush, id } });
       // If the runtime fails, `callOff` meets the same error and reports it.
-      this.#watch(node, ambush).catch(() => undefined);
+      this.#watchForDeath(node, ambush).catch(() => undefined);
     },
     callOff: async (node: NodeId, ambush: Ambush): Promise<void> => {
       try {
-        // Every ambush has a seed of its own.
-        if (this.#faultStates.get(node)?.ambush?.seed === ambush.seed)
-          await this.#change(node, { ambush: undefined });
+        // A later ambush, which has another seed, may have replaced this one.
+        const isCurrent = this.#faultStates.get(node)?.ambush?.seed === ambush.seed;
+        if (isCurrent) await this.#change(node, { ambush: undefined });
         await this.#reportDeath(ambush);
       } finally {
         this.#activeAmbushes.delete(ambush);
@@ -122,16 +122,17 @@ export class NodeFaultInjector {
    * HarnessError when neither happens in time.
    */
   async tell(node: NodeId): Promise<void> {
-    const trouble = this.#faultStates.get(node);
-    if (trouble === undefined) return;
+    const faultState = this.#faultStates.get(node);
+    if (faultState === undefined) return;
+    // Returns the error, if the request has to be repeated.
     const send = async (): Promise<string | undefined> => {
       if ((await this.#cluster.state(node)) !== 'running') return undefined;
-      const body = trouble as unknown as JsonObject;
+      const body = faultState as unknown as JsonObject;
       const reply = await this.#cluster.call(node, '_/trouble', body, REQUEST_TIMEOUT_MS);
       return reply.kind === 'answer' ? undefined : reply.error;
     };
     const limits = { withinMs: DELIVERY_TIMEOUT_MS, everyMs: POLL_MS };
-    const error = await poll(send, (seen) => seen === undefined, limits);
+    const error = await poll(send, (sendError) => sendError === undefined, limits);
     if (error !== undefined) throw new HarnessError(`cannot change the fault settings of ${node}: ${error}`);
   }
 
@@ -146,7 +147,7 @@ export class NodeFaultInjector {
     await this.tell(node);
   }
 
-  async #watch(node: NodeId, ambush: Ambush): Promise<void> {
+  async #watchForDeath(node: NodeId, ambush: Ambush): Promise<void> {
     while (this.#activeAmbushes.has(ambush)) {
       if ((await this.#cluster.state(node)) === 'down') await this.#reportDeath(ambush);
       await sleep(AMBUSH_POLL_MS);
@@ -169,6 +170,7 @@ export class NodeFaultInjector {
   }
 }
 
+/** Reads the last line of the JSON log that reports a death, if that line is complete and names this ambush. */
 function findMomentOfDeath(log: string, id: number): string | undefined {
   const start = log.lastIndexOf(`"${DIED_AT_MOMENT}"`);
   const end = log.indexOf('\n', start);

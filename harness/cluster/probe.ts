@@ -85,18 +85,18 @@ export interface PingWaits {
   readonly onTimeMs: number;
   readonly waitMs: number;
   /** Whether to count a link even if its receiver answers too late to tell how many pings were on time. */
-  readonly atAnyTime?: boolean;
+  readonly ignoresLateness?: boolean;
 }
 
-/**
- * Sends `times` pings of at least `bytes` bytes on each link, all at once, and counts the arrivals after `onTimeMs` and
- * after `waitMs`.
- */
+/** The total of `countPingsOnEach` over all links. */
 export async function countPings(...pings: Parameters<typeof countPingsOnEach>): Promise<PingCounts> {
   return addPings(await countPingsOnEach(...pings));
 }
 
-/** As `countPings`, for each link by itself. Undefined for a link if one of its ends did not answer in time. */
+/**
+ * Sends `times` pings of at least `bytes` bytes on each link, all at once, and counts the arrivals after `onTimeMs` and
+ * after `waitMs`. The count of a link is undefined if one of its ends did not answer in time.
+ */
 export function countPingsOnEach(
   cluster: Cluster,
   links: readonly Link[],
@@ -117,9 +117,10 @@ async function countPingsOnLink(
   cluster: Cluster,
   link: Link,
   times: number,
-  { onTimeMs, waitMs, atAnyTime = false }: PingWaits,
+  { onTimeMs, waitMs, ignoresLateness = false }: PingWaits,
   bytes: number,
 ): Promise<PingCounts | undefined> {
+  // The nonce is padded to give the ping its size.
   const nonce = `${linkName(link)}@${cluster.time.now()}`.padEnd(bytes, '.');
   const sent = await ask(cluster, link.from, 'ping', { to: link.to, nonce, times }, ANSWER_MS);
   await cluster.time.sleep(onTimeMs);
@@ -130,10 +131,10 @@ async function countPingsOnLink(
   await cluster.time.sleep(waitMs - onTimeMs);
   const late = await askHeard(cluster, link.to, nonce, times);
   if (sent.kind !== 'answer' || late === undefined) return undefined;
-  if (!atAnyTime && (early === undefined || !isPrompt)) return undefined;
+  if (!ignoresLateness && (early === undefined || !isPrompt)) return undefined;
   const onTime = early?.copies ?? late.copies;
-  // The receiver has restarted meanwhile and forgotten earlier pings.
-  if (late.copies < onTime) return undefined;
+  const hasReceiverRestarted = late.copies < onTime;
+  if (hasReceiverRestarted) return undefined;
   return { sent: times, heard: late.probes, copies: late.copies, onTime };
 }
 
@@ -302,10 +303,10 @@ async function probeLink(
   const deadline = time.now() + waitMs * NANOS_PER_MS;
   for (;;) {
     // Only a request that is sent after the whole wait can prove silence.
-    const last = time.now() >= deadline;
+    const isLastRequest = time.now() >= deadline;
     const reply = await ask(cluster, link.to, 'heard', { nonce, times }, ANSWER_MS);
     if (readBody(reply)?.['heard'] === true) return 'heard';
-    if (last) return reply.kind === 'answer' ? 'silent' : 'unasked';
+    if (isLastRequest) return reply.kind === 'answer' ? 'silent' : 'unasked';
     await time.sleep(pollMs);
   }
 }

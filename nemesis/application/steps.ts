@@ -23,32 +23,49 @@ const GAP_MS = [10, 100] as const;
 /** A step goes on by itself after this long, in case its release is lost. */
 const HOLD_MS_MAX = 10_000;
 
+interface StepAttempt {
+  readonly node: NodeId;
+  readonly application: Application;
+  readonly loop: BackgroundLoop;
+  readonly random: Random;
+  readonly countStep: () => void;
+}
+
+async function delayStep({ node, application, loop, random, countStep }: StepAttempt): Promise<void> {
+  const release = await application.holdStep(node, AWAIT_STEP_MS.repeating, random.between(...WAIT_MS));
+  if (release !== undefined) countStep();
+  await loop.pause(random.between(...GAP_MS));
+}
+
+async function resetAtStep({ node, application, loop, random, countStep }: StepAttempt): Promise<void> {
+  const waitMs = random.between(...WAIT_MS);
+  const release = await application.holdStep(node, AWAIT_STEP_MS.repeating, HOLD_MS_MAX);
+  if (release !== undefined) {
+    if ((await application.resetConnections(node)) > 0) countStep();
+    await loop.pause(waitMs).finally(release);
+  }
+  await loop.pause(random.between(...GAP_MS));
+}
+
+const DELAYS = { words: 'waits', disturb: delayStep };
+const RESETS = { words: 'connections reset', disturb: resetAtStep };
+
 function repeatAtSteps(
-  kind: string,
+  { words, disturb }: typeof DELAYS,
   nodes: readonly NodeId[],
   application: Application,
   ledger: FaultLedger,
 ): Fault {
   let count = 0;
-  const holdOne = async (node: NodeId, loop: BackgroundLoop, random: Random): Promise<void> => {
-    const waitMs = random.between(...WAIT_MS);
-    const holdMs = kind === 'wait' ? waitMs : HOLD_MS_MAX;
-    const release = await application.holdStep(node, AWAIT_STEP_MS.repeating, holdMs);
-    if (release !== undefined && kind === 'wait') count++;
-    else if (release !== undefined) {
-      if ((await application.resetConnections(node)) > 0) count++;
-      await loop.pause(waitMs).finally(release);
-    }
-    await loop.pause(random.between(...GAP_MS));
-  };
+  const countStep = (): number => count++;
   const { time } = ledger.cluster;
   const loops = nodes.map((node) => {
     const random = createRandom(`${node}/${time.now()}`);
-    return new BackgroundLoop(time, (loop) => holdOne(node, loop, random));
+    return new BackgroundLoop(time, (loop) => disturb({ node, application, loop, random, countStep }));
   });
   const stop = (): Promise<unknown> => Promise.all(loops.map((loop) => loop.stop()));
   return {
-    description: `${kind === 'wait' ? 'waits' : 'connections reset'} at the steps of ${nodes.join(' ')}`,
+    description: `${words} at the steps of ${nodes.join(' ')}`,
     nodes,
     async inject() {
       await Promise.all(loops.map((loop) => loop.start()));
@@ -69,6 +86,7 @@ function repeatAtSteps(
 function onceAtStep(inner: Fault, node: NodeId, application: Application): Fault {
   let release: (() => Promise<void>) | undefined;
   const missed = maskedBecause(`${node} reached no step within ${AWAIT_STEP_MS.once} ms`);
+  // `named` is the plan of a plain kill or pause, so a replay of it would not wait for a step.
   const { named: _named, ...fault } = inner;
   return {
     ...fault,
@@ -107,8 +125,8 @@ export const steps = defineFamily({
     if (typeof found === 'string') return found;
     const { application, nodes } = found;
     if (!(await application.hasSteps())) return 'the application has not called step()';
-    if (kind === 'wait') return repeatAtSteps(kind, nodes.toSorted(), application, ledger);
-    if (kind === 'reset') return repeatAtSteps(kind, nodes.slice(0, 1), application, ledger);
+    if (kind === 'wait') return repeatAtSteps(DELAYS, nodes.toSorted(), application, ledger);
+    if (kind === 'reset') return repeatAtSteps(RESETS, nodes.slice(0, 1), application, ledger);
     const inner = await aimAtNode(kind === 'kill' ? kill : pause, nodes[0], ledger);
     return typeof inner === 'string' ? inner : onceAtStep(inner, nodes[0], application);
   },

@@ -55,7 +55,7 @@ interface Expected {
 }
 
 /** How many milliseconds a clock with this skew can be ahead, `forMs` after the skew was set. */
-function predict({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, forMs: number): number[] {
+function predictOffsets({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, forMs: number): number[] {
   const ahead = offsetMs + (driftMs * forMs) / 1000;
   return strobe === undefined ? [ahead] : [ahead, ahead + strobe.offsetMs];
 }
@@ -71,9 +71,8 @@ async function sampleClock(node: NodeId, cluster: Cluster): Promise<Sample | und
   const asked = cluster.time.now();
   const ahead = await probeClock(cluster, node, ANSWER_MS);
   const tookMs = (cluster.time.now() - asked) / NANOS_PER_MS;
-  return ahead === undefined
-    ? undefined
-    : { ahead, at: asked / NANOS_PER_MS + tookMs / 2, errorMs: tookMs / 2 };
+  if (ahead === undefined) return undefined;
+  return { ahead, at: asked / NANOS_PER_MS + tookMs / 2, errorMs: tookMs / 2 };
 }
 
 /**
@@ -81,7 +80,7 @@ async function sampleClock(node: NodeId, cluster: Cluster): Promise<Sample | und
  * the drift is compared, because the moment at which a real node applied the skew is unknown. Slow answers are less
  * precise, so their samples are further apart. Undefined when answers are too slow to measure it.
  */
-async function drifts(
+async function isDrifting(
   node: NodeId,
   faultDriftMs: number,
   { cluster, conditions }: Expected,
@@ -96,21 +95,11 @@ async function drifts(
     const marginMs = Math.abs(faultDriftMs * seconds) / 2;
     // The uncertainty of both samples must be well below the margin.
     if (2 * (first.errorMs + second.errorMs) >= marginMs) continue;
+    // Another fault's strobe may have switched on or off between the samples.
     const jumps = strobe === undefined ? [0] : [0, strobe.offsetMs, -strobe.offsetMs];
     return jumps.some((jump) => Math.abs(second.ahead - first.ahead - jump - driftMs * seconds) < marginMs);
   }
   return undefined;
-}
-
-/** The index of the matching offset, or -1. Undefined if the sample is too imprecise for a step of `stepMs`. */
-function matchOffset(
-  { ahead, errorMs }: Sample,
-  offsets: readonly number[],
-  stepMs: number,
-): number | undefined {
-  const marginMs = TOLERANCE_MS + errorMs;
-  if (2 * marginMs >= Math.abs(stepMs)) return undefined;
-  return offsets.findIndex((value) => Math.abs(ahead - value) < marginMs);
 }
 
 /**
@@ -118,23 +107,28 @@ function matchOffset(
  * its offsets. Undefined when the node does not answer, or answers too slowly to measure the skew.
  */
 async function isSkewed(node: NodeId, faultSkew: ClockSkew, expected: Expected): Promise<Observation> {
-  if (faultSkew.driftMs !== undefined) return drifts(node, faultSkew.driftMs, expected);
+  if (faultSkew.driftMs !== undefined) return isDrifting(node, faultSkew.driftMs, expected);
   const { cluster, conditions, sinceNs } = expected;
   const totalSkew = effectOf('clocks', node, conditions);
-  const stepMs = faultSkew.strobe?.offsetMs ?? faultSkew.offsetMs ?? 0;
-  const offsetsNeeded = faultSkew.strobe === undefined || totalSkew.strobe === undefined ? 1 : 2;
-  const samplesNeeded = faultSkew.strobe === undefined ? 1 : ROUND_SAMPLES;
+  const faultOffsetMs = faultSkew.strobe?.offsetMs ?? faultSkew.offsetMs ?? 0;
+  const isStrobeFault = faultSkew.strobe !== undefined;
+  const offsetsNeeded = isStrobeFault && totalSkew.strobe !== undefined ? 2 : 1;
+  const samplesNeeded = isStrobeFault ? ROUND_SAMPLES : 1;
   const offsetsSeen = new Set<number>();
   let conclusive = 0;
-  // If a whole round is inconclusive, the node is too slow, and further rounds would not help.
-  for (let taken = 0; taken < (conclusive === 0 ? ROUND_SAMPLES : SAMPLES_MAX); taken++) {
-    if (taken >= samplesNeeded && offsetsSeen.size >= offsetsNeeded) break;
+  for (let taken = 0; taken < SAMPLES_MAX; taken++) {
+    const hasSeenEnough = taken >= samplesNeeded && offsetsSeen.size >= offsetsNeeded;
+    const isNodeTooSlow = taken >= ROUND_SAMPLES && conclusive === 0;
+    if (hasSeenEnough || isNodeTooSlow) break;
     if (taken > 0) await cluster.time.sleep(sampleGapMs(taken, faultSkew));
     const sample = await sampleClock(node, cluster);
     if (sample === undefined) return undefined;
-    const match = matchOffset(sample, predict(totalSkew, sample.at - sinceNs / NANOS_PER_MS), stepMs);
+    const marginMs = TOLERANCE_MS + sample.errorMs;
+    // Such an imprecise sample would match both with and without this fault's offset.
+    if (2 * marginMs >= Math.abs(faultOffsetMs)) continue;
+    const offsets = predictOffsets(totalSkew, sample.at - sinceNs / NANOS_PER_MS);
+    const match = offsets.findIndex((offsetMs) => Math.abs(sample.ahead - offsetMs) < marginMs);
     if (match === -1) return false;
-    if (match === undefined) continue;
     conclusive++;
     offsetsSeen.add(match);
   }
@@ -180,7 +174,6 @@ export const clock = defineNodeFamily({
     const [fallback = {}] = drawn.values();
     const skews = new Map(nodes.map((node) => [node, drawn.get(node) ?? fallback]));
     const condition: Condition = { of: 'clocks', skews };
-    const expect = (conditions: readonly Condition[]): Expected => ({ cluster, conditions, sinceNs });
     let sinceNs = 0;
     return {
       description: `clock of ${[...skews].map(([node, skew]) => `${node} ${describe(skew)}`).join(', ')}`,
@@ -190,7 +183,7 @@ export const clock = defineNodeFamily({
         sinceNs = cluster.time.now();
       },
       confirm() {
-        const expected = expect([...otherConditions(condition, ledger), condition]);
+        const expected = { cluster, sinceNs, conditions: [...otherConditions(condition, ledger), condition] };
         return confirmEach(nodes, 'say that their clock is wrong in this way', (node) =>
           observeNode(node, ledger, () => isSkewed(node, skews.get(node) ?? {}, expected)),
         );
@@ -198,13 +191,10 @@ export const clock = defineNodeFamily({
       async heal() {
         await ledger.lift(condition);
         sinceNs = cluster.time.now();
-        const expected = expect(ledger.conditions());
-        return confirmHealed(
-          nodes,
-          'say that nothing of it is left',
-          ledger,
-          async (node) => (await isSkewed(node, skews.get(node) ?? {}, expected)) === true,
-        );
+        const expected = { cluster, sinceNs, conditions: ledger.conditions() };
+        const isHealed = async (node: NodeId): Promise<boolean> =>
+          (await isSkewed(node, skews.get(node) ?? {}, expected)) === true;
+        return confirmHealed(nodes, 'say that nothing of it is left', ledger, isHealed);
       },
     };
   },

@@ -16,6 +16,7 @@ export const NODES = z.array(z.string()).readonly();
 
 /** The parameters that select nodes, for families whose kinds name an action such as `loss`. */
 export const AIMED = { aim: z.string(), nodes: NODES };
+type DrawnAim = z.infer<z.ZodObject<typeof AIMED>>;
 
 /** Node specs that are drawn, each with a description for `splitbrain list`. */
 export const AIMS: Readonly<Record<string, string>> = {
@@ -49,7 +50,6 @@ const NODE_COUNTS: Readonly<Partial<Record<string, (nodes: number) => number>>> 
 };
 
 export const SAME = 'same-';
-
 const ONE_OF = 'one-of-';
 
 function listRoleNodes(role: string, nodes: readonly NodeId[]): NodeId[] {
@@ -116,17 +116,14 @@ export function drawNodes(aim: string, nodes: readonly NodeId[], random: Random)
   const choices = listChoices(aim, nodes);
   if (choices.length > 0) return [random.pick(choices)];
   // `same-…` picks the same nodes for every fault of a run, so that lasting damage cannot add up to a majority.
-  const fixed = aim.startsWith(SAME) ? NODE_COUNTS[aim.slice(SAME.length)] : undefined;
-  if (fixed !== undefined) return nodes.slice(-fixed(nodes.length));
-  const size = NODE_COUNTS[aim];
-  return size === undefined ? parseNodeNames(aim, nodes) : random.shuffle(nodes).slice(0, size(nodes.length));
+  const countSame = aim.startsWith(SAME) ? NODE_COUNTS[aim.slice(SAME.length)] : undefined;
+  if (countSame !== undefined) return nodes.slice(-countSame(nodes.length));
+  const countNodes = NODE_COUNTS[aim];
+  if (countNodes === undefined) return parseNodeNames(aim, nodes);
+  return random.shuffle(nodes).slice(0, countNodes(nodes.length));
 }
 
-export function drawAim(
-  nodes: readonly NodeId[],
-  random: Random,
-  given?: string,
-): { aim: string; nodes: readonly NodeId[] } {
+export function drawAim(nodes: readonly NodeId[], random: Random, given?: string): DrawnAim {
   const problem = given === undefined ? undefined : aimProblem(given, nodes);
   if (problem !== undefined) throw new UsageError(problem);
   const aim = given ?? random.pick(Object.keys(AIMS));
@@ -134,23 +131,21 @@ export function drawAim(
 }
 
 /** Like `drawAim`, but mostly aims at the leader. `nodes` then has a substitute for a system without a leader. */
-export function drawAimAtLeader(
-  nodes: readonly NodeId[],
-  random: Random,
-  given?: string,
-): ReturnType<typeof drawAim> {
+export function drawAimAtLeader(nodes: readonly NodeId[], random: Random, given?: string): DrawnAim {
   const drawn = drawAim(nodes, random, given);
-  if (given !== undefined || (drawn.aim !== 'leader' && random.chance(0.5))) return drawn;
-  return { aim: 'leader', nodes: [random.pick(nodes)] };
+  if (given !== undefined) return drawn;
+  const keepsDrawnAim = drawn.aim !== 'leader' && random.chance(0.5);
+  return keepsDrawnAim ? drawn : { aim: 'leader', nodes: [random.pick(nodes)] };
 }
 
+/** Resolves the result of `drawAimAtLeader` to running nodes. Takes the substitute if no node leads. */
 export async function findVictims(
-  { aim, nodes }: ReturnType<typeof drawAim>,
+  { aim, nodes }: DrawnAim,
   ledger: FaultLedger,
 ): Promise<readonly NodeId[] | string> {
   const found = await resolveNodes(aim, nodes, ['running'], ledger);
-  const needsStandIn = typeof found === 'string' && aim === 'leader' && nodes.length > 0;
-  return needsStandIn ? resolveNodes('one', nodes, ['running'], ledger) : found;
+  const needsSubstitute = typeof found === 'string' && aim === 'leader' && nodes.length > 0;
+  return needsSubstitute ? resolveNodes('one', nodes, ['running'], ledger) : found;
 }
 
 export function linksAround(nodes: readonly NodeId[], allNodes: readonly NodeId[]): Link[] {
@@ -164,10 +159,11 @@ export async function resolveNodes(
   states: readonly NodeState[],
   ledger: FaultLedger,
 ): Promise<readonly NodeId[] | string> {
-  const isName = drawn.length === 1 && drawn[0] === aim;
-  const isRole = !isName && (isLeader(aim) || aim === 'follower');
-  const leader = isRole ? await ledger.leader() : undefined;
-  if (isRole && isLeader(aim)) return leader === undefined ? NO_LEADER : [leader];
+  const isNodeName = drawn.length === 1 && drawn[0] === aim;
+  const needsLeader = !isNodeName && (isLeader(aim) || aim === 'follower');
+  const leader = needsLeader ? await ledger.leader() : undefined;
+  if (needsLeader && isLeader(aim)) return leader === undefined ? NO_LEADER : [leader];
+  // `follower` has drawn all nodes, and takes the first that does not lead.
   const candidates = drawn.filter((node) => node !== leader);
   // The runtime knows the state: a node may also have died by itself.
   const currentStates = await Promise.all(candidates.map((node) => ledger.cluster.state(node)));

@@ -36,7 +36,7 @@ export function actOnEach(
 /** Whether a node shows the expected effect. Undefined when it cannot be observed. */
 export type Observation = boolean | undefined;
 
-/** Confirmed if some node can be observed, and all such nodes show the effect. `unobserved` describes the others. */
+/** Confirmed if all nodes that can be observed show the effect. The evidence reads "2 of 3 nodes <state>". */
 export async function confirmEach(
   nodes: readonly NodeId[],
   state: string,
@@ -114,7 +114,9 @@ export async function confirmHealed(
   await ledger.revive(nodes);
   return confirmEach(nodes, state, async (node) => {
     if (!ledger.healthy().includes(node)) return undefined;
-    return (await probe(node)) || ((await ledger.revive([node])).length > 0 && (await probe(node)));
+    if (await probe(node)) return true;
+    const hasCrashedMeanwhile = (await ledger.revive([node])).length > 0;
+    return hasCrashedMeanwhile && (await probe(node));
   });
 }
 
@@ -127,8 +129,9 @@ export function confirmAnswering(
   state = 'answering again',
 ): Promise<Confirmation> {
   const { cluster } = ledger;
-  // A node that has just resumed may still die of an earlier disk error, which only a request waits for.
-  if (cluster.record !== undefined && !nodes.some((node) => ledger.isShaken(node)))
+  // A node that has just resumed may still die of an earlier disk error. Only a request would wait for that.
+  const isStateEnough = cluster.record !== undefined && !nodes.some((node) => ledger.isShaken(node));
+  if (isStateEnough)
     return confirmHealed(nodes, 'running', ledger, async (node) => (await cluster.state(node)) === 'running');
   return confirmHealed(nodes, state, ledger, (node) => probeHealth(cluster, node, RECOVERY_MS));
 }
@@ -160,11 +163,10 @@ export async function eventuallySeen(
   probe: () => Promise<Observation>,
 ): Promise<Observation> {
   let last: Observation;
-  const isSeen = async (): Promise<boolean> => {
+  await eventually(time, ms, async () => {
     last = (await probe()) ?? last;
     return last === true;
-  };
-  await eventually(time, ms, isSeen);
+  });
   return last;
 }
 
@@ -178,7 +180,7 @@ export interface DistrustMark {
 export function createDistrustMark(
   nodes: readonly NodeId[],
   ledger: FaultLedger,
-  mayBeDown: boolean,
+  { mayBeDown = false } = {},
 ): DistrustMark {
   let isSet = false;
   return {

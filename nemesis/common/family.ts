@@ -3,6 +3,7 @@
  * receives, and validates users' schedules and repros. Validation never changes parameters, not even their order.
  */
 import { z } from 'zod';
+import type { Ability } from '../../harness/cluster/abilities.ts';
 import type { NodeState } from '../../harness/cluster/cluster.ts';
 import {
   type Fault,
@@ -36,8 +37,6 @@ export function defineFamily<P extends Json>(declaration: Declaration<P>): Fault
     const path = issue.path.map((part) => `.${String(part)}`).join('');
     return `${path}: ${issue.message}: ${JSON.stringify(issue.input)}`;
   };
-  const isValid = (plan: FaultPlan): plan is Plan<P> =>
-    parametersProblem(plan.kind, plan.parameters) === undefined;
   return {
     ...family,
     parametersProblem,
@@ -46,12 +45,18 @@ export function defineFamily<P extends Json>(declaration: Declaration<P>): Fault
       kind,
       parameters: draw(kind, nodes, random, aimed),
     }),
-    aim: (plan, ledger) =>
-      isValid(plan)
-        ? aim(plan, ledger).then((fault) => (typeof fault === 'string' ? fault : { effect: {}, ...fault }))
-        : Promise.reject(new Error(`parameters${parametersProblem(plan.kind, plan.parameters) ?? ''}`)),
+    aim(plan, ledger) {
+      const problem = parametersProblem(plan.kind, plan.parameters);
+      if (problem !== undefined) return Promise.reject(new Error(`parameters${problem}`));
+      const aimed = aim(plan as Plan<P>, ledger);
+      // The empty effect keeps reports from guessing one from the description.
+      return aimed.then((fault) => (typeof fault === 'string' ? fault : { effect: {}, ...fault }));
+    },
   };
 }
+
+/** What a family needs for any kind that it does not list, such as one that a user spells out. */
+export const listDefaultNeeds = (family: FaultFamily): readonly Ability[] => requiredAbilities(family, '');
 
 /** Adds the kinds of `more` to a family. Each keeps its own parameters and needs. */
 export function withKinds(family: FaultFamily, more: FaultFamily): FaultFamily {
@@ -61,7 +66,7 @@ export function withKinds(family: FaultFamily, more: FaultFamily): FaultFamily {
     ...family,
     kinds,
     needs: Object.fromEntries(Object.keys(kinds).map((kind) => [kind, requiredAbilities(owner(kind), kind)])),
-    ...(family.explicit && { explicit: { ...family.explicit, needs: requiredAbilities(family, '') } }),
+    ...(family.explicit && { explicit: { ...family.explicit, needs: listDefaultNeeds(family) } }),
     parametersProblem: (kind, parameters) => owner(kind).parametersProblem?.(kind, parameters),
     plan: (kind, ...rest) => owner(kind).plan(kind, ...rest),
     aim: (plan, ledger) => owner(plan.kind).aim(plan, ledger),
@@ -136,7 +141,8 @@ export function defineNodeFamily<P extends Json & NodeParameters>(
       const parameters: NodeParameters = plan.parameters;
       const { aim = plan.kind, nodes: drawn } = 'nodes' in parameters ? parameters : { nodes: parameters };
       const nodes = await resolveNodes(aim, drawn, states, ledger);
-      const fault = typeof nodes === 'string' ? nodes : strike(nodes, plan, ledger);
+      if (typeof nodes === 'string') return nodes;
+      const fault = strike(nodes, plan, ledger);
       return typeof fault === 'string' ? fault : { ...fault, named: namedPlan(plan, fault.nodes) };
     },
   });

@@ -16,6 +16,11 @@ import { leaveAndRejoin } from './rejoin.ts';
 import { drawRivals, RIVAL_CHANGES, rivalChanges } from './rival-changes.ts';
 
 const RIVALS = 'rival-changes';
+/** The kinds that remove the leader, each with the kind that does the same to a random node. */
+const LEADER_KINDS: Readonly<Partial<Record<string, string>>> = {
+  'leave-leader': 'leave',
+  'replace-leader': 'replace',
+};
 
 /** The node that leaves; null for the leader, and for a join. */
 const LEAVER = z.strictObject({ node: z.string().nullable() });
@@ -24,7 +29,7 @@ interface Swap {
   readonly joiner?: NodeId | undefined;
   readonly leaver?: NodeId | undefined;
   /** Whether the leaving node dies first and is removed only then. */
-  readonly dies: boolean;
+  readonly dies?: boolean;
   /** Whether one request adds the joiner and removes the leaver. */
   readonly atOnce?: boolean;
 }
@@ -33,7 +38,7 @@ class MemberSwap {
   readonly #ledger: FaultLedger;
   readonly #swap: Swap;
   #changes: MembershipChanges | undefined;
-  #isMarkedDead = false;
+  #isLeaverStruck = false;
 
   constructor(ledger: FaultLedger, swap: Swap) {
     this.#ledger = ledger;
@@ -44,35 +49,38 @@ class MemberSwap {
   async apply(): Promise<void> {
     const { joiner, leaver, dies } = this.#swap;
     if (leaver !== undefined && dies) {
-      this.#markDead(leaver, true);
+      this.#ledger.strike(leaver);
+      this.#isLeaverStruck = true;
       await killIfAlive(leaver, this.#ledger);
     }
     if (joiner !== undefined) await startIfDown(joiner, this.#ledger);
-    this.#changes = this.#exchange(joiner, leaver, dies);
+    this.#changes = this.#beginChanges(this.#swap);
   }
 
   /** Reverts the changes, as far as other faults allow it now. */
   async revert(): Promise<void> {
-    const { joiner, leaver } = this.#swap;
+    const { joiner, leaver, atOnce = false } = this.#swap;
     await this.#changes?.stop();
     if (leaver !== undefined) {
       await startIfDown(leaver, this.#ledger);
-      this.#markDead(leaver, false);
+      // A failed `revert` is repeated, and must not remove the mark of another fault.
+      if (this.#isLeaverStruck) this.#ledger.release(leaver);
+      this.#isLeaverStruck = false;
     }
-    this.#changes = this.#exchange(leaver, joiner, false);
+    this.#changes = this.#beginChanges({ joiner: leaver, leaver: joiner, atOnce });
     await this.#changes.settled(() => this.isHindered());
     await this.#changes.stop();
   }
 
   /** Whether the members are as expected after `apply` or `revert`. Waits for changes that can still succeed. */
-  async confirm(applied: boolean): Promise<Confirmation> {
+  async confirm(phase: 'applied' | 'reverted'): Promise<Confirmation> {
     const { joiner, leaver } = this.#swap;
     await this.#changes?.settled(() => this.isHindered());
     const view = await this.#ledger.surveyMembers();
-    const hasMembership = (node: NodeId | undefined, wanted: boolean): boolean =>
-      node === undefined || view?.members.includes(node) === wanted;
-    const confirmed =
-      view?.pending === false && hasMembership(joiner, applied) && hasMembership(leaver, !applied);
+    const [added, removed] = phase === 'applied' ? [joiner, leaver] : [leaver, joiner];
+    const isAdded = added === undefined || view?.members.includes(added) === true;
+    const isRemoved = removed === undefined || view?.members.includes(removed) === false;
+    const confirmed = view?.pending === false && isAdded && isRemoved;
     const members =
       view === undefined ? 'nobody says who the members are' : `the members are ${view.members.join(' ')}`;
     const obstacle = this.#changes?.obstacle;
@@ -85,21 +93,14 @@ class MemberSwap {
   }
 
   /** Begins to add one node and then to remove the other, which is shut down unless it is dead already. */
-  #exchange(joiner: NodeId | undefined, leaver: NodeId | undefined, isDead: boolean): MembershipChanges {
-    const isOneStep = this.#swap.atOnce === true && leaver !== undefined;
+  #beginChanges({ joiner, leaver, dies, atOnce }: Swap): MembershipChanges {
+    const isOneStep = atOnce === true && leaver !== undefined;
     const changes: MembershipChange[] = [];
     if (joiner !== undefined)
       changes.push({ change: 'add', node: joiner, ...(isOneStep && { inPlaceOf: leaver }) });
     if (leaver !== undefined) changes.push({ change: 'remove', node: leaver });
     const shutDown = (node: NodeId): Promise<void> => killIfAlive(node, this.#ledger);
-    return new MembershipChanges(this.#ledger, changes, isDead ? undefined : shutDown);
-  }
-
-  #markDead(node: NodeId, isDead: boolean): void {
-    if (isDead === this.#isMarkedDead || !this.#swap.dies) return;
-    this.#isMarkedDead = isDead;
-    if (isDead) this.#ledger.strike(node);
-    else this.#ledger.release(node);
+    return new MembershipChanges(this.#ledger, changes, dies ? undefined : shutDown);
   }
 }
 
@@ -112,14 +113,14 @@ function createFault(kind: string, swap: Swap, description: string, ledger: Faul
     named: { family: 'membership', kind, parameters: { node: swap.leaver ?? null } },
     inject: () => swapping.apply(),
     async confirm() {
-      const confirmation = await swapping.confirm(true);
+      const confirmation = await swapping.confirm('applied');
       if (confirmation.confirmed) return confirmation;
       const isMasked = (await swapping.isHindered()) || ledger.cluster.hasBadNetwork === true;
       return isMasked ? { ...confirmation, masked: true } : confirmation;
     },
     async heal() {
       await swapping.revert();
-      return swapping.confirm(false);
+      return swapping.confirm('reverted');
     },
   };
 }
@@ -166,27 +167,30 @@ export const membership = defineFamily({
 
   draw(kind, nodes, random) {
     if (kind === RIVALS) return drawRivals(nodes, random);
-    return { node: kind.endsWith('-leader') || kind === 'join' ? null : random.pick(nodes) };
+    const drawsLeaver = kind !== 'join' && !Object.hasOwn(LEADER_KINDS, kind);
+    return { node: drawsLeaver ? random.pick(nodes) : null };
   },
 
   async aim({ kind, parameters }, ledger) {
     if ('turns' in parameters) return rivalChanges(parameters, ledger);
-    if (ledger.cluster.system !== undefined) {
+    const isExternalSystem = ledger.cluster.system !== undefined;
+    if (isExternalSystem) {
       const node = parameters.node ?? (await ledger.leader());
       return node === undefined ? NO_LEADER : leaveAndRejoin(node, ledger);
     }
     if (ledger.membership === undefined) return 'the target does not say how its members are changed';
-    const [action] = kind.split('-');
-    const members = ledger.members();
-    const joiner = ledger.cluster.spares.find((spare) => !members.includes(spare));
-    if (action !== 'leave' && joiner === undefined) return 'no node is left that could join';
-    if (action === 'join')
-      return createFault(action, { joiner, dies: false }, `${joiner ?? ''} joins`, ledger);
+    const action = LEADER_KINDS[kind] ?? kind;
+    if (action === 'leave') {
+      const found = await findLeaver(parameters.node, ledger);
+      if (typeof found === 'string') return found;
+      return createFault(action, { leaver: found.node }, `${found.node} leaves`, ledger);
+    }
+    const joiner = ledger.cluster.spares.find((spare) => !ledger.members().includes(spare));
+    if (joiner === undefined) return 'no node is left that could join';
+    if (action === 'join') return createFault(action, { joiner }, `${joiner} joins`, ledger);
     const found = await findLeaver(parameters.node, ledger);
     if (typeof found === 'string') return found;
-    const leaver = found.node;
-    if (action === 'leave') return createFault(action, { leaver, dies: false }, `${leaver} leaves`, ledger);
-    const swap = { joiner, leaver, dies: true, atOnce: action === 'swap' };
-    return createFault(action, swap, `${leaver} dies, ${joiner ?? ''} takes its place`, ledger);
+    const swap = { joiner, leaver: found.node, dies: true, atOnce: action === 'swap' };
+    return createFault(action, swap, `${found.node} dies, ${joiner} takes its place`, ledger);
   },
 });

@@ -33,7 +33,7 @@ interface Step {
 class Rejoin extends RepeatingFault<{ node: NodeId; group: MemberGroup }> {
   readonly #outage = createOutage(this.ledger);
   /** A new member may fail to start while it cannot reach the others. */
-  readonly #distrust = createDistrustMark([this.plan.node], this.ledger, true);
+  readonly #distrust = createDistrustMark([this.plan.node], this.ledger, { mayBeDown: true });
   readonly #steps = this.#listSteps();
   #requests = 0;
   #obstacle = 'the list of members did not change';

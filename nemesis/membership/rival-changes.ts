@@ -82,9 +82,9 @@ class Rivals extends RepeatingFault<RivalPlan> {
     // Between two steps, the fault's own cuts are healed and do not count as a hindrance.
     const isHindered = (): Promise<boolean> =>
       loop.between(async () => hasUnhealthyMember(ledger) || (await mayBeHindered(ledger)));
-    const isEarly = await loop.waitUntil(FIRST_CHANGE_MS, hasBegun);
+    const hasBegunInTime = await loop.waitUntil(FIRST_CHANGE_MS, hasBegun);
     // A busy machine takes long to start a node. If other faults are the cause, there is no point in waiting.
-    if (!isEarly && !(await isHindered())) await loop.waitUntil(UNHINDERED_WAIT_MS, hasBegun);
+    if (!hasBegunInTime && !(await isHindered())) await loop.waitUntil(UNHINDERED_WAIT_MS, hasBegun);
     if (loop.failure !== undefined) return loop.failure;
     const evidence = 'no leader was cut off while it changed the members';
     if (!hasBegun() && ((await isHindered()) || ledger.cluster.hasBadNetwork === true))
@@ -114,14 +114,15 @@ class Rivals extends RepeatingFault<RivalPlan> {
 
   async #playRound(turn: Round, first: Leader, { members, epoch }: MembershipView): Promise<void> {
     const others = members.filter((node) => node !== first.node);
+    // A spare that has joined is not in the drawn order, so it comes last.
     const order = [...new Set([...this.plan.order, ...others])].filter((node) => others.includes(node));
     const [removed] = order;
-    const links = allLinks(members);
-    this.#delay = { of: 'links', links, shape: ELECTION_DELAY };
+    this.#delay = { of: 'links', links: allLinks(members), shape: ELECTION_DELAY };
     await this.ledger.impose(this.#delay);
     const aroundFirst = isolate(first.node, members);
     await this.#cuts.make(aroundFirst);
-    void this.#ask(first.node, { change: 'remove', node: removed });
+    // A leader that is cut off cannot commit the change, so its response is not awaited.
+    void this.#requestRemoval(first.node, removed);
     const hasAppended = await this.loop.poll(APPEND_MS, POLL_MS, async () => {
       const leaderView = await this.plan.membership.view(this.ledger.cluster, first.node);
       return leaderView !== undefined && leaderView.epoch > epoch;
@@ -136,35 +137,36 @@ class Rivals extends RepeatingFault<RivalPlan> {
     if (second === undefined || second.node === first.node) return;
     this.#roundsPlayed++;
     const rest = order.filter((node) => node !== second.node);
-    const half = members.length / 2 - 1;
-    const secondSide = [second.node, ...rest.slice(0, half)];
-    const firstSide = [first.node, ...rest.slice(half)];
+    const followersPerSide = members.length / 2 - 1;
+    const secondSide = [second.node, ...rest.slice(0, followersPerSide)];
+    const firstSide = [first.node, ...rest.slice(followersPerSide)];
     await this.#cuts.make(split([secondSide, firstSide]));
-    await this.#remove(first.node, second.node, turn.changeMs);
+    await this.#retryRemoval(second.node, first.node, turn.changeMs);
     await this.#cuts.heal(aroundFirst);
     if ((await awaitLeader(second.epoch, this.ledger, this.loop)) !== undefined)
       await this.loop.pause(turn.leadMs);
   }
 
-  async #remove(node: NodeId, leader: NodeId, limitMs: number): Promise<void> {
-    let asked: Promise<Reply> | undefined;
+  /** Asks the leader to remove the node, one request at a time, until the leader reports that the node is gone. */
+  async #retryRemoval(leader: NodeId, node: NodeId, limitMs: number): Promise<void> {
+    let openRequest: Promise<Reply> | undefined;
     await this.loop.poll(limitMs, POLL_MS, async () => {
-      asked ??= this.#ask(leader, { change: 'remove', node }).finally(() => (asked = undefined));
+      openRequest ??= this.#requestRemoval(leader, node).finally(() => (openRequest = undefined));
       const view = await this.plan.membership.view(this.ledger.cluster, leader);
       return view?.pending === false && !view.members.includes(node);
     });
   }
 
-  #ask(node: NodeId, change: MembershipChange): Promise<Reply> {
-    return requestChange(this.plan.membership, this.ledger, node, change);
+  #requestRemoval(leader: NodeId, node: NodeId): Promise<Reply> {
+    return requestChange(this.plan.membership, this.ledger, leader, { change: 'remove', node });
   }
 
   async #addMembers(nodes: readonly NodeId[]): Promise<void> {
     for (const node of nodes) await startIfDown(node, this.ledger);
-    await this.#change('add', nodes);
+    await this.#changeMembers('add', nodes);
   }
 
-  async #change(change: MembershipChange['change'], nodes: readonly NodeId[]): Promise<void> {
+  async #changeMembers(change: MembershipChange['change'], nodes: readonly NodeId[]): Promise<void> {
     const requests = nodes.map((node) => ({ change, node }));
     const changes = new MembershipChanges(this.ledger, requests, (node) => killIfAlive(node, this.ledger));
     await changes.settled(() => mayBeHindered(this.ledger));
@@ -193,7 +195,7 @@ class Rivals extends RepeatingFault<RivalPlan> {
     await this.#awaitDecision();
     await this.#addMembers(nodes.filter((node) => !this.ledger.members().includes(node)));
     const addedSpares = this.plan.wanted.filter((node) => !nodes.includes(node));
-    await this.#change('remove', addedSpares);
+    await this.#changeMembers('remove', addedSpares);
     const view = await this.#awaitDecision();
     const members = view?.members ?? [];
     const isRestored = nodes.every((node) => members.includes(node)) && members.length === nodes.length;

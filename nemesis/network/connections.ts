@@ -41,21 +41,22 @@ const PARAMETERS = z.strictObject({
   /** Milliseconds that a close takes to reach the other end. */
   closeMs: z.number(),
 });
-type ConnectionParameters = z.infer<typeof PARAMETERS>;
+
+interface AimedLinks extends z.infer<typeof PARAMETERS> {
+  readonly links: readonly Link[];
+  readonly ledger: FaultLedger;
+}
 
 interface Kind {
   readonly words: string;
   readonly needs: Ability;
-  readonly waitsMs: Range;
-  readonly make: (links: readonly Link[], parameters: ConnectionParameters, ledger: FaultLedger) => Actions;
+  readonly waitsMs?: Range;
+  readonly createActions: (aimed: AimedLinks) => Actions;
 }
 
 type PeerConnections = NonNullable<Awaited<ReturnType<typeof probeConnections>>>[NodeId];
-
 type ConnectionEnd = keyof PeerConnections['out']['ended'];
-
 type Actions = Pick<Fault, 'inject' | 'confirm' | 'heal'>;
-
 type LinkCounts = Pick<PeerConnections, 'out' | 'in'>;
 
 /** The counts of each link whose two ends both answer. */
@@ -85,6 +86,7 @@ function isEndedByOthers(link: Link, ownLinks: readonly Link[], ledger: FaultLed
   );
 }
 
+/** Polls the counts until each link shows the fault. A link that never does refutes it, unless it was disturbed. */
 async function confirmByCounts(
   links: readonly Link[],
   ledger: FaultLedger,
@@ -118,49 +120,53 @@ async function confirmByCounts(
   return { confirmed: !isRefuted, evidence };
 }
 
-function breakRepeatedly(
-  how: 'reset' | 'forget',
-  words: string,
-  ends: readonly ConnectionEnd[],
-): Kind['make'] {
+/** A way to break connections, and the ends that the sender then counts. */
+interface Breakage {
+  readonly method: 'reset' | 'forget';
+  readonly words: string;
+  readonly ends: readonly ConnectionEnd[];
+}
+
+const RESET: Breakage = {
+  method: 'reset',
+  words: 'lost their connection',
+  ends: ['broken', 'closed', 'silent'],
+};
+const FORGET: Breakage = { method: 'forget', words: 'fell silent for their sender', ends: ['silent'] };
+
+function breakRepeatedly({ method, words, ends }: Breakage, { links, waitsMs, ledger }: AimedLinks): Actions {
+  const { cluster } = ledger;
   const countEnds = ({ out }: LinkCounts): number => sum(ends.map((end) => out.ended[end]));
-  return (links, { waitsMs }, ledger) => {
-    let wait = 0;
-    const record = how === 'reset' ? ledger.cluster.record : undefined;
-    const resetsBefore = new Map(links.map((link) => [link, record?.readLink(link).resets]));
-    const loop = new BackgroundLoop(ledger.cluster.time, async ({ pause }) => {
-      await ledger.cluster.links[how](links);
-      // A sender notices a broken connection only when it sends, so there must be something to send.
-      if (record === undefined) await probeLinks(ledger.cluster, openLinks(links, ledger), 0);
-      await pause(waitsMs[wait++ % waitsMs.length]);
-    });
-    return {
-      inject() {
-        brokenLinks(ledger).add(links);
-        // The simulator's record is read before the loop's first step, so the first reset happens here.
-        return record === undefined
-          ? loop.start()
-          : ledger.cluster.links.reset(links).then(() => loop.start());
-      },
-      async confirm() {
-        if (record !== undefined) {
-          const wasReset = (link: Link): boolean => record.readLink(link).resets !== resetsBefore.get(link);
-          return confirmByRecord(links, 'reset', wasReset);
-        }
-        const seen = await confirmByCounts(
-          links,
-          ledger,
-          words,
-          (now, before) => countEnds(now) > countEnds(before),
-        );
-        return loop.failure ?? seen;
-      },
-      async heal() {
-        await loop.stop();
-        brokenLinks(ledger).delete(links);
-        return confirmCarrying(links, ledger);
-      },
-    };
+  const hasEnded = (now: LinkCounts, before: LinkCounts): boolean => countEnds(now) > countEnds(before);
+  // The simulator's record counts resets, but not forgotten connections.
+  const record = method === 'reset' ? cluster.record : undefined;
+  const resetsBefore = new Map(links.map((link) => [link, record?.readLink(link).resets]));
+  let breaks = 0;
+  const loop = new BackgroundLoop(cluster.time, async ({ pause }) => {
+    await cluster.links[method](links);
+    // A sender notices a broken connection only when it sends, so there must be something to send.
+    if (record === undefined) await probeLinks(cluster, openLinks(links, ledger), 0);
+    await pause(waitsMs[breaks++ % waitsMs.length]);
+  });
+  return {
+    inject() {
+      brokenLinks(ledger).add(links);
+      // The simulator's record is read before the loop's first step, so the first reset happens here.
+      return record === undefined ? loop.start() : cluster.links.reset(links).then(() => loop.start());
+    },
+    async confirm() {
+      if (record !== undefined) {
+        const wasReset = (link: Link): boolean => record.readLink(link).resets !== resetsBefore.get(link);
+        return confirmByRecord(links, 'reset', wasReset);
+      }
+      const seen = await confirmByCounts(links, ledger, words, hasEnded);
+      return loop.failure ?? seen;
+    },
+    async heal() {
+      await loop.stop();
+      brokenLinks(ledger).delete(links);
+      return confirmCarrying(links, ledger);
+    },
   };
 }
 
@@ -191,18 +197,14 @@ async function confirmMissedCloses(links: readonly Link[], ledger: FaultLedger):
   const lingering = observations.filter((observation) => observation === true).length;
   const known = observations.filter((observation) => observation !== undefined).length;
   const evidence = `${lingering} of ${known} receivers know nothing of the end of a connection`;
-  const left = open.filter((_, index) => observations[index] !== true);
-  const refuting = await observableLinks(left, ledger);
+  const unconfirmed = open.filter((_, index) => observations[index] !== true);
+  const refuting = await observableLinks(unconfirmed, ledger);
   if (lingering + refuting.length === 0) return maskedBecause(`${evidence}: other faults hold the rest`);
   return { confirmed: refuting.length === 0, evidence };
 }
 
 /** Confirmed when every receiver has only one connection left. Skips links whose close another fault delays. */
-async function confirmPromptCloses(
-  links: readonly Link[],
-  closeMs: number,
-  ledger: FaultLedger,
-): Promise<Confirmation> {
+async function confirmPromptCloses({ links, closeMs, ledger }: AimedLinks): Promise<Confirmation> {
   const { cluster } = ledger;
   const conditions = ledger.conditions();
   const open = openLinks(links, ledger).filter(
@@ -215,15 +217,58 @@ async function confirmPromptCloses(
   const before = await readCounts(open, cluster);
   await hangUpAll([...before.keys()], cluster);
   let now = before;
-  const isBack = (link: Link): boolean =>
-    (now.get(link)?.in.opened ?? Infinity) > (before.get(link)?.in.opened ?? 0);
   await eventually(cluster.time, RECONNECT_MS, async () => {
     now = await readCounts([...before.keys()], cluster);
-    return [...before.keys()].every(isBack);
+    // Waits for a new connection on each link whose ends still answer.
+    return [...now].every(([link, counts]) => counts.in.opened > (before.get(link)?.in.opened ?? 0));
   });
   const lingering = [...now.values()].filter((counts) => counts.in.open > 1).length;
   const evidence = `${lingering} of ${now.size} receivers know nothing of the end of a connection`;
   return now.size === 0 ? maskedBecause(evidence) : { confirmed: lingering === 0, evidence };
+}
+
+function delayCloses(aimed: AimedLinks): Actions {
+  const { links, closeMs, ledger } = aimed;
+  const condition: Condition = { of: 'links', links, shape: { closeMs } };
+  return {
+    inject: () => ledger.impose(condition),
+    confirm: () => confirmMissedCloses(links, ledger),
+    async heal() {
+      await ledger.lift(condition);
+      return confirmPromptCloses(aimed);
+    },
+  };
+}
+
+/** A sender looks up a name only when it dials, so the open connections are closed first. */
+function hideNames({ links, ledger }: AimedLinks): Actions {
+  const { cluster } = ledger;
+  const condition: Condition = { of: 'links', links, shape: { unresolved: true } };
+  const hasFailedLookup = ({ out }: LinkCounts): boolean => !out.open && out.ended.unresolved > 0;
+  let closedLinks: readonly Link[] = [];
+  return {
+    async inject() {
+      closedLinks = openLinks(links, ledger);
+      await ledger.impose(condition);
+      await hangUpAll(closedLinks, cluster);
+    },
+    async confirm() {
+      let counts: LinkCounts[] = [];
+      await eventually(cluster.time, RECONNECT_MS, async () => {
+        counts = [...(await readCounts(closedLinks, cluster)).values()];
+        return counts.every(hasFailedLookup);
+      });
+      const failed = counts.filter(hasFailedLookup).length;
+      const evidence = `${failed} of ${counts.length} senders did not find their peer`;
+      return counts.length === 0
+        ? maskedBecause(evidence)
+        : { confirmed: failed === counts.length, evidence };
+    },
+    async heal() {
+      await ledger.lift(condition);
+      return confirmCarrying(links, ledger);
+    },
+  };
 }
 
 const KINDS: Readonly<Record<string, Kind>> = {
@@ -231,64 +276,16 @@ const KINDS: Readonly<Record<string, Kind>> = {
     words: 'reset again and again',
     needs: 'reset',
     waitsMs: [50, 800],
-    make: breakRepeatedly('reset', 'lost their connection', ['broken', 'closed', 'silent']),
+    createActions: (aimed) => breakRepeatedly(RESET, aimed),
   },
   'half-open': {
     words: 'forgotten by the receivers, again and again',
     needs: 'half-open',
     waitsMs: [1000, 3000],
-    make: breakRepeatedly('forget', 'fell silent for their sender', ['silent']),
+    createActions: (aimed) => breakRepeatedly(FORGET, aimed),
   },
-  'slow-close': {
-    words: 'closed slowly',
-    needs: 'slow-close',
-    waitsMs: [0, 0],
-    make(links, { closeMs }, ledger) {
-      const condition: Condition = { of: 'links', links, shape: { closeMs } };
-      return {
-        inject: () => ledger.impose(condition),
-        confirm: () => confirmMissedCloses(links, ledger),
-        async heal() {
-          await ledger.lift(condition);
-          return confirmPromptCloses(links, closeMs, ledger);
-        },
-      };
-    },
-  },
-  names: {
-    words: 'closed, and their names not found again',
-    needs: 'names',
-    waitsMs: [0, 0],
-    make(links, _, ledger) {
-      const condition: Condition = { of: 'links', links, shape: { unresolved: true } };
-      let before: readonly Link[] = [];
-      return {
-        async inject() {
-          before = openLinks(links, ledger);
-          await ledger.impose(condition);
-          await hangUpAll(before, ledger.cluster);
-        },
-        async confirm() {
-          const { cluster } = ledger;
-          const isLost = ({ out }: LinkCounts): boolean => !out.open && out.ended.unresolved > 0;
-          let lost = 0;
-          let known = 0;
-          await eventually(cluster.time, RECONNECT_MS, async () => {
-            const counts = [...(await readCounts(before, cluster)).values()];
-            lost = counts.filter(isLost).length;
-            known = counts.length;
-            return lost === known;
-          });
-          const evidence = `${lost} of ${known} senders did not find their peer`;
-          return known === 0 ? maskedBecause(evidence) : { confirmed: lost === known, evidence };
-        },
-        async heal() {
-          await ledger.lift(condition);
-          return confirmCarrying(links, ledger);
-        },
-      };
-    },
-  },
+  'slow-close': { words: 'closed slowly', needs: 'slow-close', createActions: delayCloses },
+  names: { words: 'closed, and their names not found again', needs: 'names', createActions: hideNames },
 };
 
 /** Longer than an election, and longer than a session. */
@@ -310,18 +307,20 @@ export const connections = defineNodeFamily({
   draw(kind, nodes, random, aim) {
     const aimed = drawAim(nodes, random, aim);
     const closeMs = drawWhole(random, CLOSE_MS);
-    const waitsMs = Array.from({ length: WAITS_DRAWN }, () => drawWhole(random, KINDS[kind].waitsMs));
+    const waitsMs = Array.from({ length: WAITS_DRAWN }, () =>
+      drawWhole(random, KINDS[kind].waitsMs ?? [0, 0]),
+    );
     return { ...aimed, waitsMs, closeMs };
   },
   states: ['running', 'paused'],
 
   strike(nodes, { kind, parameters }, ledger) {
-    const method = KINDS[kind];
+    const { words, createActions } = KINDS[kind];
     const links = linksAround(nodes, ledger.cluster.nodes);
     return {
-      description: `connections to and from ${nodes.join(' ')} ${method.words}`,
+      description: `connections to and from ${nodes.join(' ')} ${words}`,
       nodes,
-      ...method.make(links, parameters, ledger),
+      ...createActions({ ...parameters, links, ledger }),
     };
   },
 });

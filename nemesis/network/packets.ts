@@ -93,13 +93,9 @@ function drawShares(kind: string, random: Random): Shares {
 }
 
 function toLinkShape({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters): LinkShape {
-  return {
-    ...(corrupt === 0 ? {} : { corrupt }),
-    ...(rate === 0 ? {} : { rate }),
-    ...(lost === 0 ? {} : { loss: lost }),
-    ...(doubled === 0 ? {} : { duplicate: doubled }),
-    ...(late === 0 ? {} : { reorder: { share: late, byMs } }),
-  };
+  const amounts = Object.entries({ corrupt, rate, loss: lost, duplicate: doubled });
+  const shape: LinkShape = Object.fromEntries(amounts.filter(([, amount]) => amount !== 0));
+  return late === 0 ? shape : { ...shape, reorder: { share: late, byMs } };
 }
 
 function describe({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters): string {
@@ -112,11 +108,11 @@ function describe({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters
     .join(', ');
 }
 
-function predictMean(
-  links: readonly Link[],
-  conditions: readonly Condition[],
-  onTimeMs: number,
-): Shares & { readonly slowestMs: number } {
+interface Prediction extends Shares {
+  readonly slowestMs: number;
+}
+
+function predictMean(links: readonly Link[], conditions: readonly Condition[], onTimeMs: number): Prediction {
   const shapes = links.map((link) => predictLink(link, conditions, onTimeMs));
   const mean = (effect: keyof Shares): number =>
     sum(shapes.map((shape) => shape[effect])) / Math.max(1, shapes.length);
@@ -128,11 +124,7 @@ function predictMean(
   };
 }
 
-function predictLink(
-  link: Link,
-  conditions: readonly Condition[],
-  onTimeMs: number,
-): ReturnType<typeof predictMean> {
+function predictLink(link: Link, conditions: readonly Condition[], onTimeMs: number): Prediction {
   const { loss = 0, duplicate = 0, reorder, delayMs = 0 } = effectOf('links', link, conditions);
   return {
     lost: loss,
@@ -165,7 +157,7 @@ function isBrief({ late, byMs }: PacketParameters): boolean {
 
 /**
  * Sends pings over the links. Confirmed when each requested fraction is closer to what the active conditions predict
- * than to what the alternative would. A fraction far beyond both has another cause, so the fault is masked.
+ * than to what `alternativeConditions` predict: those that would be active if the injection or the healing had failed.
  */
 async function confirmShares(
   links: readonly Link[],
@@ -186,8 +178,9 @@ async function confirmShares(
   const waitMs = Math.max(expected.slowestMs, alternative.slowestMs) + MARGIN_MS;
   const significantWith = (pingsEach: number): (keyof Shares)[] =>
     significantEffects(asked, expected, alternative, pingsEach * open.length);
-  const pingsEach = significantWith(PINGS).length < significantWith(PINGS_MAX).length ? PINGS_MAX : PINGS;
-  const waits = { onTimeMs, waitMs, atAnyTime: asked.late === 0 };
+  const needsMorePings = significantWith(PINGS).length < significantWith(PINGS_MAX).length;
+  const pingsEach = needsMorePings ? PINGS_MAX : PINGS;
+  const waits = { onTimeMs, waitMs, ignoresLateness: asked.late === 0 };
   let perLink: (PingCounts | undefined)[] = [];
   for (let tries = 0; tries < TRIES && perLink.filter(Boolean).length < open.length / 2; tries++)
     perLink = await countPingsOnEach(ledger.cluster, open, pingsEach, waits);
@@ -214,9 +207,12 @@ async function confirmShares(
   );
   if (matches.includes('alternative')) return { confirmed: false, evidence };
   if (matches.includes('inconclusive')) return maskedBecause(`${evidence}: too few to tell`);
+
+  // A fraction that is nearer to 100% than to the prediction has another cause.
   const excessive = effects.filter((effect) => seen[effect] > (1 + expected[effect]) / 2 + NOISE);
-  const mayHaveStalled = ledger.cluster.inspect === undefined && excessive.includes('late');
-  if (mayHaveStalled && burstsLeft > 1)
+  // Only the simulator can inspect its nodes, and it never stalls.
+  const canStall = ledger.cluster.inspect === undefined;
+  if (canStall && excessive.includes('late') && burstsLeft > 1)
     return confirmShares(links, asked, alternativeConditions, ledger, burstsLeft - 1);
   return excessive.length > 0
     ? maskedBecause(`${evidence}: something else is at work`)

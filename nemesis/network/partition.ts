@@ -70,7 +70,7 @@ const PARAMETERS = z.union(
   'expected a list of links or a list of nodes',
 );
 type Links = z.infer<typeof LINK>[];
-type Parameters = z.infer<typeof PARAMETERS | typeof FLAKY_PARAMETERS>;
+type DrawnCut = z.infer<typeof PARAMETERS | typeof FLAKY_PARAMETERS>;
 
 const isLinks = (parameters: Links | NodeId[]): parameters is Links => typeof parameters[0] === 'object';
 
@@ -96,10 +96,8 @@ function explicitLinks(text: string, nodes: readonly NodeId[]): Link[] {
 
 /** True for a node spec such as `minority`, but not for a list of node names, which is one side of a partition. */
 function isSpec(text: string, nodes: readonly NodeId[]): boolean {
-  return (
-    aimProblem(text, nodes) === undefined &&
-    !parseNodeNames(text, nodes).every((name) => nodes.includes(name))
-  );
+  if (aimProblem(text, nodes) !== undefined) return false;
+  return parseNodeNames(text, nodes).some((name) => !nodes.includes(name));
 }
 
 const CUTS_NOTHING = 'the partition cuts no link; specify groups of nodes, such as n1-n2/n3';
@@ -118,19 +116,20 @@ function explicitProblem(text: string, nodes: readonly NodeId[]): string | undef
   return explicitLinks(text, nodes).length === 0 ? CUTS_NOTHING : undefined;
 }
 
-async function resolveLinks(kind: string, drawn: Parameters, ledger: FaultLedger): Promise<Links | string> {
+async function resolveLinks(kind: string, drawn: DrawnCut, ledger: FaultLedger): Promise<Links | string> {
   if ('beats' in drawn) return drawn.links;
   if (isLinks(drawn)) return drawn;
   const { nodes } = ledger.cluster;
   const countPeers = LEADER_SIDE_PEERS[kind];
-  if (countPeers === undefined && drawn.length === 0) return [];
-  const aim = countPeers === undefined ? kind : 'leader';
-  const struck = await resolveNodes(aim, drawn, ['running', 'paused'], ledger);
+  const cutsOffLeader = countPeers !== undefined;
+  // For any other kind, an empty list is a shape without links, as on a cluster of one node.
+  if (!cutsOffLeader && drawn.length === 0) return [];
+  const struck = await resolveNodes(cutsOffLeader ? 'leader' : kind, drawn, ['running', 'paused'], ledger);
   if (typeof struck === 'string') return struck;
   const others = nodes.filter((node) => !struck.includes(node));
   others.sort((a, b) => drawn.indexOf(a) - drawn.indexOf(b));
   if (kind === MUTED_LEADER) return others.map((to) => ({ from: struck[0], to }));
-  const peers = countPeers?.(nodes.length) ?? 0;
+  const peers = cutsOffLeader ? countPeers(nodes.length) : 0;
   return split([[...struck, ...others.slice(0, peers)], others.slice(peers)]);
 }
 
@@ -196,9 +195,8 @@ export function flappingCut(
         await cut.inject();
         const begun = await cut.confirm();
         const ended = await cut.heal();
-        return begun.confirmed
-          ? { ...ended, evidence: `${begun.evidence}, and then ${ended.evidence}` }
-          : begun;
+        if (!begun.confirmed) return begun;
+        return { ...ended, evidence: `${begun.evidence}, and then ${ended.evidence}` };
       }),
     async heal() {
       await loop.stop();
@@ -207,7 +205,7 @@ export function flappingCut(
   };
 }
 
-export const partition = defineFamily<Parameters>({
+export const partition = defineFamily<DrawnCut>({
   name: 'partition',
   summary: 'partitions the network: silently blocks all traffic between some nodes',
   kinds: {
@@ -236,8 +234,10 @@ export const partition = defineFamily<Parameters>({
       const shape = random.chance(0.5) ? isolateFirst : halves;
       return { links: shape(random.shuffle(nodes)), beats: drawFlapCycles(random) };
     }
+    // The name of a node takes precedence over a kind that is spelled the same.
     if (nodes.includes(kind)) return explicitLinks(kind, nodes);
     const countPeers = LEADER_SIDE_PEERS[kind];
+    // The leader is not known yet, so only the order in which nodes join its side is drawn.
     if (countPeers !== undefined) return countPeers(nodes.length) === 0 ? [] : random.shuffle(nodes);
     const shape = SHAPES[kind];
     if (shape !== undefined) return shape(random.shuffle(nodes), random);

@@ -45,10 +45,9 @@ async function probeEarly(link: Link, delayMs: number, { cluster }: FaultLedger)
   return probe === 'heard' && !isEarly ? 'unasked' : probe;
 }
 
-async function confirmSlow(
+async function confirmLongDelay(
   links: readonly Link[],
   delayMs: number,
-  waitMs: number,
   ledger: FaultLedger,
 ): Promise<Confirmation> {
   // A slow node answers so late that even a delayed ping has arrived.
@@ -58,7 +57,7 @@ async function confirmSlow(
   for (let tries = 0; tries < TRIES && early.every((probe) => probe === 'unasked'); tries++)
     early = await Promise.all(probed.map((link) => probeEarly(link, delayMs, ledger)));
   const silent = count(early, 'silent');
-  const late = count(await probeLinks(ledger.cluster, probed, waitMs, PINGS), 'heard');
+  const late = count(await probeLinks(ledger.cluster, probed, ARRIVAL_MS + 2 * delayMs, PINGS), 'heard');
   const evidence = `${silent} of ${probed.length} links silent for ${TOO_EARLY_MS} ms, ${late} heard later`;
   if (count(early, 'heard') > 0) return { confirmed: false, evidence };
   // A node that does not answer tells us nothing about its links, and neither does a ping that never arrives.
@@ -78,7 +77,7 @@ async function timeFastest(links: readonly Link[], goalMs: number, ledger: Fault
   return fastestMs;
 }
 
-function delayBriefly(
+function createShortDelay(
   condition: Condition & { readonly of: 'links' },
   delayMs: number,
   ledger: FaultLedger,
@@ -88,10 +87,10 @@ function delayBriefly(
     const open = responsiveLinks(openLinks(condition.links, ledger), ledger);
     return open.filter((link) => longestDelayMs(link, others) === 0);
   };
-  const leastMs = delayMs - TIMER_ERROR_MS;
+  const delayedPingMinMs = delayMs - TIMER_ERROR_MS;
   // Half of the delay is the least difference that counts, so that noise confirms nothing.
   const marginMs = delayMs / 2;
-  const words = (ms: number): string => `${Number(ms.toFixed(1))} ms`;
+  const formatMs = (ms: number): string => `${Number(ms.toFixed(1))} ms`;
   let beforeMs = Infinity;
   return {
     async inject() {
@@ -99,11 +98,13 @@ function delayBriefly(
       await ledger.impose(condition);
     },
     async confirm() {
-      const fastestMs = await timeFastest(listUndelayed(), leastMs, ledger);
-      if (Math.max(fastestMs, beforeMs) === Infinity) return maskedBecause(LINKS_HIDDEN);
-      const evidence = `the fastest ping took ${words(fastestMs)}, and ${words(beforeMs)} before the fault`;
-      if (fastestMs < leastMs) return { confirmed: false, evidence };
-      if (beforeMs < leastMs && fastestMs - beforeMs >= marginMs) return { confirmed: true, evidence };
+      const fastestMs = await timeFastest(listUndelayed(), delayedPingMinMs, ledger);
+      const areBothMeasured = Number.isFinite(fastestMs) && Number.isFinite(beforeMs);
+      if (!areBothMeasured) return maskedBecause(LINKS_HIDDEN);
+      const evidence = `the fastest ping took ${formatMs(fastestMs)}, and ${formatMs(beforeMs)} before the fault`;
+      if (fastestMs < delayedPingMinMs) return { confirmed: false, evidence };
+      const hasBecomeSlower = beforeMs < delayedPingMinMs && fastestMs - beforeMs >= marginMs;
+      if (hasBecomeSlower) return { confirmed: true, evidence };
       return maskedBecause(`${evidence}, so a delay of ${delayMs} ms is too short to tell from noise`);
     },
     async heal() {
@@ -111,12 +112,10 @@ function delayBriefly(
       const carrying = await confirmCarrying(condition.links, ledger, TOO_EARLY_MS);
       // If pings were hardly faster than the delay before the fault, they cannot show its end.
       if (!carrying.confirmed || beforeMs > marginMs) return carrying;
-      const fastestMs = await timeFastest(listUndelayed(), leastMs, ledger);
+      const fastestMs = await timeFastest(listUndelayed(), delayedPingMinMs, ledger);
       if (fastestMs === Infinity) return carrying;
-      return {
-        confirmed: fastestMs < leastMs,
-        evidence: `${carrying.evidence}, and the fastest ping took ${words(fastestMs)}`,
-      };
+      const evidence = `${carrying.evidence}, and the fastest ping took ${formatMs(fastestMs)}`;
+      return { confirmed: fastestMs < delayedPingMinMs, evidence };
     },
   };
 }
@@ -142,13 +141,12 @@ export const slowLink = defineNodeFamily({
     const state = inState(nodes, `slow by ${delayMs} ms${direction}`);
     const { record } = ledger.cluster;
     if (record === undefined && delayMs < LONG_DELAY_MS)
-      return { ...state, ...delayBriefly(condition, delayMs, ledger) };
-    const waitMs = ARRIVAL_MS + 2 * delayMs;
+      return { ...state, ...createShortDelay(condition, delayMs, ledger) };
     return {
       ...state,
       inject: () => ledger.impose(condition),
       confirm() {
-        if (record === undefined) return confirmSlow(links, delayMs, waitMs, ledger);
+        if (record === undefined) return confirmLongDelay(links, delayMs, ledger);
         const isDelayed = (link: Link): boolean => record.readLink(link).delayMs >= delayMs;
         return Promise.resolve(confirmByRecord(openLinks(links, ledger), 'delayed', isDelayed));
       },

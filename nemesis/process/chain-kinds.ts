@@ -7,12 +7,12 @@ import { z } from 'zod';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { Ability } from '../../harness/cluster/abilities.ts';
-import { requiredAbilities, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
+import type { Fault, FaultFamily } from '../../harness/cluster/fault.ts';
 import type { MomentClass } from '../../harness/node/fault-state.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, SAME, drawAim, resolveNodes } from '../common/aim.ts';
-import { defineFamily, namedPlan, type Range, withKinds } from '../common/family.ts';
-import { CrashChain, EVERY_MOMENT, type CrashTrigger } from './crash-chain.ts';
+import { defineFamily, listDefaultNeeds, namedPlan, type Range, withKinds } from '../common/family.ts';
+import { CrashChain, EVERY_MOMENT, type CrashKind, type CrashTrigger } from './crash-chain.ts';
 
 /** Short enough that messages from before the crash are still in transit, and that no peer misses the node. */
 const BRIEFLY_MS: Range = [0, 10];
@@ -26,7 +26,7 @@ const ELECTION_MS = 3000;
 const ALONE_MS: Range = [2000, 3500];
 
 /** A kill matters between two changes of files. A power failure matters once others rely on a write. */
-const NEW_MOMENTS: Readonly<Record<'killed' | 'torn', readonly MomentClass[]>> = {
+const NEW_MOMENTS: Readonly<Record<CrashKind, readonly MomentClass[]>> = {
   killed: ['compaction', 'compaction', 'disk', 'disk', 'disk', 'send'],
   torn: ['compaction', 'disk', 'send', 'send', 'answer'],
 };
@@ -60,7 +60,7 @@ async function crashFirst(
   chain: CrashChain,
   trigger = drawTrigger(chain.random),
 ): Promise<NodeId | undefined> {
-  return chain.crashOne(await chain.candidates(chain.random.chance(0.5)), trigger);
+  return chain.crashOne(await chain.candidates({ prefersLeader: chain.random.chance(0.5) }), trigger);
 }
 
 /** Each victim stays down until the next has died. */
@@ -119,7 +119,7 @@ const KINDS = {
     words: 'and once or twice more while it recovers',
     async steps(chain) {
       const victim = await crashFirst(chain);
-      if (victim !== undefined) await chain.restart([victim], 1 + chain.random.int(2));
+      if (victim !== undefined) await chain.restart([victim], { crashes: 1 + chain.random.int(2) });
     },
   },
   'then-successor': {
@@ -128,7 +128,8 @@ const KINDS = {
     spreads: true,
     async steps(chain) {
       const { random } = chain;
-      const leader = await chain.crashOne(await chain.candidates(true), drawTrigger(random));
+      const candidates = await chain.candidates({ prefersLeader: true });
+      const leader = await chain.crashOne(candidates, drawTrigger(random));
       // From 0 to 28, and mostly small.
       const later = (): number => Math.floor(30 ** random.next()) - 1;
       await crashInTurn(chain, leader, () => ({ on: ['lead'], patienceMs: ELECTION_MS, later: later() }));
@@ -162,17 +163,18 @@ const KINDS = {
       const { random } = chain;
       const gap = (): Promise<void> => chain.pause(random.pick([BRIEFLY_MS, BRIEFLY_MS, SOON_MS]));
       // A survivor has most to decide when the leader dies first.
-      if ((await chain.crashOne(await chain.candidates(random.chance(0.8)), MID_PROTOCOL)) === undefined)
-        return;
+      const candidates = await chain.candidates({ prefersLeader: random.chance(0.8) });
+      if ((await chain.crashOne(candidates, MID_PROTOCOL)) === undefined) return;
       const alive = random.shuffle(chain.members.filter((node) => !chain.down.includes(node)));
-      for (const node of alive.slice(1)) {
+      const lastSurvivor = alive.splice(0, 1);
+      for (const node of alive) {
         await gap();
         if (!chain.isOver) await chain.takeDown([node]);
       }
-      const early = random.shuffle(chain.down);
+      const earlyVictims = random.shuffle(chain.down);
       await chain.pause(ALONE_MS);
-      if (!chain.isOver) await chain.takeDown(alive.slice(0, 1));
-      for (const node of early) {
+      if (!chain.isOver) await chain.takeDown(lastSurvivor);
+      for (const node of earlyVictims) {
         await chain.restart([node]);
         await gap();
       }
@@ -185,7 +187,7 @@ const KINDS = {
     words: 'restarts at once, and does the same at each of its other moments',
     async steps(chain) {
       const { random } = chain;
-      const victim = random.pick(await chain.candidates(random.chance(0.3)));
+      const victim = random.pick(await chain.candidates({ prefersLeader: random.chance(0.3) }));
       const patienceMs = random.pick([200, 600, 1500]);
       const except: string[] = [];
       for (;;) {
@@ -202,8 +204,8 @@ const KINDS = {
     words: 'at which no node has died before, and restarts at once',
     async steps(chain) {
       const { random, usedMoments: except } = chain;
-      const nodes = await chain.candidates(false);
-      const on = [random.pick(NEW_MOMENTS[chain.isTorn ? 'torn' : 'killed'])];
+      const nodes = await chain.candidates();
+      const on = [random.pick(NEW_MOMENTS[chain.crashKind])];
       const trigger = { patienceMs: NEW_MOMENT_MS, meanMs: 0, except };
       const death =
         (await chain.awaitCrash(nodes, { ...trigger, on })) ??
@@ -231,7 +233,7 @@ const KINDS = {
     needsPower: true,
     async steps(chain) {
       const meanMs = chain.random.pick([0, 0, 30]);
-      await chain.awaitCrash(await chain.candidates(false), { on: ['unsynced'], patienceMs: 10_000, meanMs });
+      await chain.awaitCrash(await chain.candidates(), { on: ['unsynced'], patienceMs: 10_000, meanMs });
     },
   },
 } satisfies Record<string, Kind>;
@@ -241,17 +243,15 @@ type KindName = keyof typeof KINDS;
 /** The kinds that a search in steps asks for. In other runs, they would mostly wait. */
 export const STEP_KINDS = ['at-new-moment', 'catching-up'] as const;
 
-/** Adds chains to a family: all, or the named ones. With `torn`, nodes die as by a power failure. */
+/** Adds chains to a family, by default all without `needsPower`. With `torn`, nodes die as by a power failure. */
 export function withChains(
   family: FaultFamily,
   { torn = false, only }: { readonly torn?: boolean; readonly only?: readonly KindName[] } = {},
 ): FaultFamily {
-  const added = new Map<string, Kind>(
-    Object.entries<Kind>(KINDS).filter(
-      ([name, { needsPower }]) => only?.some((wanted) => wanted === name) ?? !needsPower,
-    ),
-  );
-  const needs = [...new Set<Ability>([...requiredAbilities(family, ''), 'crash-point'])];
+  const isAdded = ([name, { needsPower }]: [string, Kind]): boolean =>
+    only === undefined ? !needsPower : only.includes(name as KindName);
+  const added = new Map(Object.entries<Kind>(KINDS).filter(isAdded));
+  const needs = [...new Set<Ability>([...listDefaultNeeds(family), 'crash-point'])];
   return withKinds(family, { ...defineChains(family.name, added, torn), needs });
 }
 

@@ -42,8 +42,8 @@ interface Plan {
   readonly call: FileCall;
   /** A part of the file's path. Empty for any file. */
   readonly file: string;
-  /** The number of the call at which the node is killed. With 0, each trap picks one. */
-  readonly nth: number;
+  /** The number of the call at which the node is killed. If undefined, each trap picks one. */
+  readonly nth: number | undefined;
   readonly random: Random;
 }
 
@@ -67,16 +67,17 @@ class CrashesAtCall extends RepeatingFault<Plan> {
 
   protected async step(): Promise<void> {
     const { call, file, random } = this.plan;
-    const except = file === '' ? usedFiles(this.ledger).getOrInsert(call, []) : [];
-    const nth = this.plan.nth || (this.#isRare ? 1 : random.pick(NTH));
-    const death = await this.#killInTrap({ effect: 'trap', call, nth, except: [...except], only: file });
+    const isAnyFile = file === '';
+    const skipped = isAnyFile ? usedFiles(this.ledger).getOrInsert(call, []) : [];
+    const nth = this.plan.nth ?? (this.#isRare ? 1 : random.pick(NTH));
+    const death = await this.#killInTrap({ effect: 'trap', call, nth, except: [...skipped], only: file });
     if (death === undefined) {
-      this.#isRare ||= except.length === 0;
+      this.#isRare ||= skipped.length === 0;
       // Allows one of the skipped files again, unless the trap was cut short by the end of the fault.
-      if (!this.#isOver && except.length > 0) except.splice(random.int(except.length), 1);
+      if (!this.#isOver && skipped.length > 0) skipped.splice(random.int(skipped.length), 1);
       return;
     }
-    except.push(filePattern(death.file));
+    skipped.push(filePattern(death.file));
     this.#deaths.push(death);
     const started = this.#outage.end([death.node]);
     noteStarting([death.node], started, this.ledger);
@@ -94,10 +95,8 @@ class CrashesAtCall extends RepeatingFault<Plan> {
       return Promise.resolve(failure ?? maskedBecause(`no ${call} of ${nodes.join(' ')} was caught`));
     const earlier = deaths.length > DEATHS_SHOWN ? `${deaths.length} crashes, ending with: ` : '';
     const evidence = earlier + deaths.slice(-DEATHS_SHOWN).join(', ');
-    return Promise.resolve({
-      confirmed: failure === undefined,
-      evidence: failure === undefined ? evidence : `${evidence}; then: ${failure.evidence}`,
-    });
+    if (failure === undefined) return Promise.resolve({ confirmed: true, evidence });
+    return Promise.resolve({ confirmed: false, evidence: `${evidence}; then: ${failure.evidence}` });
   }
 
   protected async restore(): Promise<Confirmation> {
@@ -109,18 +108,15 @@ class CrashesAtCall extends RepeatingFault<Plan> {
   async #killInTrap(trap: Trap): Promise<Death | undefined> {
     const { ledger } = this;
     const traps: ArmedTrap[] = [];
-    const set = async (node: NodeId): Promise<void> => {
+    const arm = async (node: NodeId): Promise<void> => {
       const takedownsBefore = countTakedowns(node, ledger);
-      traps.push({
-        node,
-        takedownsBefore,
-        interception: await ledger.cluster.fileCalls.intercept(node, trap),
-      });
+      const interception = await ledger.cluster.fileCalls.intercept(node, trap);
+      traps.push({ node, takedownsBefore, interception });
     };
     try {
-      await settleAll(this.plan.nodes.filter((node) => !isInOutage(node, ledger)).map(set));
-      // A new trap would count from 1 again.
-      const patienceMs = this.plan.nth > 0 ? Infinity : TRAP_WAIT_MS;
+      await settleAll(this.plan.nodes.filter((node) => !isInOutage(node, ledger)).map(arm));
+      // The trap for a given `nth` stays until the fault ends, because a new trap would count from 1 again.
+      const patienceMs = this.plan.nth === undefined ? TRAP_WAIT_MS : Infinity;
       const caught = await this.loop.poll(patienceMs, POLL_MS, () => findCaught(traps, ledger));
       if (caught === undefined) return undefined;
       await this.#outage.begin([caught.node], ALIVE, (node) => ledger.cluster.kill(node));
@@ -152,7 +148,7 @@ export const crashesAtCalls = defineFamily({
   summary: '',
   kinds: mapValues(CALLS, (call) => `repeatedly crashes a node of an external system as it ${call}s a file`),
   needs: ['call-trap', 'kill'],
-  /** The seed decides the pauses, and which calls are fatal unless `file` (a part of its path) or `nth` is set. */
+  /** The seed decides the pauses, and which calls are fatal unless `file` is not empty or `nth` is not 0. */
   parameters: z.strictObject({
     ...AIMED,
     seed: z.number(),
@@ -170,7 +166,8 @@ export const crashesAtCalls = defineFamily({
     const nodes = await findVictims(plan.parameters, ledger);
     if (typeof nodes === 'string') return nodes;
     const call = CALLS[plan.kind];
-    const { seed, file = '', nth = 0 } = plan.parameters;
+    const { seed, file = '' } = plan.parameters;
+    const nth = plan.parameters.nth === 0 ? undefined : plan.parameters.nth;
     const crashes = new CrashesAtCall({ nodes, call, file, nth, random: createRandom(String(seed)) }, ledger);
     return crashes.toFault({
       description: `${nodes.join(' ')} killed in ${call}s and restarted`,

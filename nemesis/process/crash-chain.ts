@@ -48,22 +48,25 @@ export interface ChainPlan {
   readonly steps: (chain: CrashChain) => Promise<void>;
 }
 
-const usedMomentsOfRun = perRun(() => new Map<boolean, string[]>());
+export type CrashKind = 'killed' | 'torn';
+type Death = Readonly<{ node: NodeId; moment: string }>;
+
+const usedMomentsOfRun = perRun(() => new Map<CrashKind, string[]>());
 
 export class CrashChain extends RepeatingFault<ChainPlan> {
   readonly random = createRandom(this.plan.seed);
-  readonly isTorn = this.plan.torn;
+  readonly crashKind: CrashKind = this.plan.torn ? 'torn' : 'killed';
   readonly #outage = createOutage(this.ledger);
   readonly #down = new Set<NodeId>();
   readonly #victims = new Set<NodeId>();
   readonly #log: string[] = [];
-  #crashes = 0;
+  #confirmed = 0;
   #unconfirmed = 0;
-  #wakeUp = new Bell();
+  #currentSleep = new Bell();
   #isOver = false;
 
   /** The nodes at which a chain may begin now. With `prefersLeader`, only the leader, if it is one of them. */
-  async candidates(prefersLeader: boolean): Promise<readonly NodeId[]> {
+  async candidates({ prefersLeader = false } = {}): Promise<readonly NodeId[]> {
     const leader = prefersLeader ? await this.ledger.leader() : undefined;
     const { nodes } = this.plan;
     return leader !== undefined && nodes.includes(leader) ? [leader] : nodes;
@@ -79,7 +82,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
 
   /** The moments at which nodes of this run have died in the same way. The run's chains share the list. */
   get usedMoments(): string[] {
-    return usedMomentsOfRun(this.ledger).getOrInsert(this.isTorn, []);
+    return usedMomentsOfRun(this.ledger).getOrInsert(this.crashKind, []);
   }
 
   get members(): readonly NodeId[] {
@@ -96,7 +99,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   }
 
   async pause(range: Range): Promise<void> {
-    await this.#doze(drawWhole(this.random, range), new Bell());
+    await this.#sleepUnlessOver(drawWhole(this.random, range), new Bell());
   }
 
   /** Waits until one of these nodes has died at a moment, and returns it. Undefined if none has. */
@@ -108,10 +111,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   }
 
   /** Like `crashOne`, but does not fall back to other moments when `patienceMs` has passed. */
-  async awaitCrash(
-    among: readonly NodeId[],
-    trigger: CrashTrigger,
-  ): Promise<{ node: NodeId; moment: string } | undefined> {
+  async awaitCrash(among: readonly NodeId[], trigger: CrashTrigger): Promise<Death | undefined> {
     if (this.#isOver) return undefined;
     const { crashes } = this.ledger.cluster;
     const nodes = this.ledger.healthy().filter((node) => among.includes(node));
@@ -120,7 +120,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     const except = trigger.except && { except: [...trigger.except] };
     const ambushes = nodes.map((node) => ({
       node,
-      ambush: { ...this.#createAmbush(trigger.on, meanMs, trigger.later ?? 0), ...except },
+      ambush: { ...this.#createAmbush({ on: trigger.on, meanMs, later: trigger.later ?? 0 }), ...except },
     }));
     const deaths = new Map<NodeId, string>();
     const bell = new Bell();
@@ -133,12 +133,13 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
           }),
         ),
       );
-      await this.#doze(trigger.patienceMs, bell);
+      await this.#sleepUnlessOver(trigger.patienceMs, bell);
     } finally {
       await Promise.all(ambushes.map(({ node, ambush }) => crashes.callOff(node, ambush)));
     }
+    // These nodes have killed themselves, so only their outage is left to record.
     await this.#holdDown([...deaths.keys()], () => Promise.resolve());
-    for (const [node, moment] of deaths) this.#recordCrash(`${node} died just after it ${moment}`, true);
+    for (const [node, moment] of deaths) this.#recordCrash(`${node} died just after it ${moment}`);
     return [...deaths].map(([node, moment]) => ({ node, moment })).at(0);
   }
 
@@ -148,13 +149,14 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     const { torn } = this.plan;
     await this.#holdDown(nodes, (node) => (torn ? cluster.power.cut(node) : cluster.kill(node)));
     const down = await Promise.all(nodes.map((node) => isDown(node, cluster)));
-    this.#recordCrash(`${nodes.join(' ')} ${torn ? 'lost power' : 'died'} with it`, down.includes(true));
+    const text = `${nodes.join(' ')} ${torn ? 'lost power' : 'died'} with it`;
+    this.#recordCrash(text, { isSeen: down.includes(true) });
   }
 
   /** Restarts these nodes. Each dies again while it recovers, `crashes` times at most. */
-  async restart(nodes: readonly NodeId[], crashes = 0): Promise<void> {
+  async restart(nodes: readonly NodeId[], { crashes = 0 } = {}): Promise<void> {
     if (this.#isOver || nodes.length === 0) return;
-    await this.#release(nodes, async (node) => {
+    await this.#endOutage(nodes, async (node) => {
       for (let crash = 0; crash < crashes; crash++) if (!(await this.#diesRecovering(node))) return;
       await this.ledger.restart(node);
     });
@@ -168,27 +170,25 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   }
 
   protected async confirm(): Promise<Confirmation> {
-    const hasCrashed = (): Promise<boolean> => Promise.resolve(this.#crashes + this.#unconfirmed > 0);
+    const hasCrashed = (): Promise<boolean> => Promise.resolve(this.#confirmed + this.#unconfirmed > 0);
     await eventually(this.ledger.cluster.time, FIRST_CRASH_MS, hasCrashed);
     return this.#summarize() ?? { confirmed: false, evidence: `no node died within ${FIRST_CRASH_MS} ms` };
   }
 
   async conclude(): Promise<Confirmation & { readonly nodes: NodeId[] }> {
     await this.stop();
-    return {
-      ...(this.#summarize() ?? maskedBecause('no node came to such a moment')),
-      nodes: [...this.#victims],
-    };
+    const confirmation = this.#summarize() ?? maskedBecause('no node came to such a moment');
+    return { ...confirmation, nodes: [...this.#victims] };
   }
 
   protected override stop(): Promise<void> {
     this.#isOver = true;
-    this.#wakeUp.ring();
+    this.#currentSleep.ring();
     return super.stop();
   }
 
   protected async restore(): Promise<Confirmation> {
-    await this.#release(this.down, (node) => this.ledger.restart(node));
+    await this.#endOutage(this.down, (node) => this.ledger.restart(node));
     if (this.loop.failure !== undefined) throw new Error(this.loop.failure.evidence);
     return confirmAnswering([...this.#victims], this.ledger, 'answering');
   }
@@ -197,23 +197,25 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     if (this.#log.length === 0) return undefined;
     const more = this.#log.length - STEPS_SHOWN;
     const steps = [...this.#log.slice(0, STEPS_SHOWN), ...(more > 0 ? [`${more} more steps`] : [])];
-    return { confirmed: this.#crashes > 0 && this.#unconfirmed === 0, evidence: steps.join('; ') };
+    return { confirmed: this.#confirmed > 0 && this.#unconfirmed === 0, evidence: steps.join('; ') };
   }
 
   /** Starts a node with an ambush for its start. Returns true if the node has died of it and is still down. */
   async #diesRecovering(node: NodeId): Promise<boolean> {
     const { crashes, time } = this.ledger.cluster;
-    // Most programs do only a few things while they recover.
-    const ambush = this.#createAmbush(['start'], 0, Math.floor(12 ** this.random.next()) - 1);
+    // From 0 to 10, and mostly small, because most programs do only a few things while they recover.
+    const later = Math.floor(12 ** this.random.next()) - 1;
+    const ambush = this.#createAmbush({ on: ['start'], meanMs: 0, later });
     const died = new Bell();
     await crashes.ambush(node, ambush, (moment) => {
-      this.#recordCrash(`${node} restarted, and died just after it ${moment}`, true);
+      this.#recordCrash(`${node} restarted, and died just after it ${moment}`);
       died.ring();
     });
     try {
       await this.ledger.restart(node);
       await time.doze(STARTED_MS, died);
     } catch (error) {
+      // The start may have failed because of the ambush, whose report comes later.
       await time.doze(DEATH_REPORT_MS, died);
       if (!died.aborted) throw error;
     } finally {
@@ -223,7 +225,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     return died.aborted && (await this.ledger.cluster.state(node)) === 'down';
   }
 
-  #createAmbush(on: readonly MomentClass[], meanMs: number, later: number): Ambush {
+  #createAmbush({ on, meanMs, later }: Pick<Ambush, 'on' | 'meanMs' | 'later'>): Ambush {
     return { on, meanMs, later, torn: this.plan.torn, seed: String(this.random.int(2 ** 30)) };
   }
 
@@ -235,7 +237,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     await this.#outage.begin(nodes, ALIVE, kill);
   }
 
-  async #release(nodes: readonly NodeId[], restart: (node: NodeId) => Promise<void>): Promise<void> {
+  async #endOutage(nodes: readonly NodeId[], restart: (node: NodeId) => Promise<void>): Promise<void> {
     const back: NodeId[] = [];
     const ended = this.#outage.end(nodes, async (node) => {
       await restart(node);
@@ -247,14 +249,14 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     if (back.length > 0) this.#log.push(`${back.join(' ')} came back`);
   }
 
-  #recordCrash(text: string, isSeen: boolean): void {
-    if (isSeen) this.#crashes++;
+  #recordCrash(text: string, { isSeen = true } = {}): void {
+    if (isSeen) this.#confirmed++;
     else this.#unconfirmed++;
     this.#log.push(isSeen ? text : `no probe saw that ${text}`);
   }
 
-  async #doze(ms: number, bell: Bell): Promise<void> {
-    this.#wakeUp = bell;
+  async #sleepUnlessOver(ms: number, bell: Bell): Promise<void> {
+    this.#currentSleep = bell;
     if (!this.#isOver) await this.ledger.cluster.time.doze(ms, bell);
   }
 }

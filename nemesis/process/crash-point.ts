@@ -37,33 +37,33 @@ async function choosePoint(
   return kind === ANY ? names[Math.floor(place * names.length)] : kind;
 }
 
-/** In each run, the fault that has armed a node last. One fault may begin just before the other ends. */
+/** The outage of the fault that armed each node last. A fault that ends must not disarm a later fault's point. */
 const lastArmedBy = perRun(() => new Map<NodeId, Outage>());
 
-function createCrashFault(
-  points: ReadonlyMap<NodeId, string>,
-  { passes }: { readonly passes: number },
-  ledger: FaultLedger,
-): Fault {
+function createCrashFault(points: ReadonlyMap<NodeId, string>, passes: number, ledger: FaultLedger): Fault {
   const { cluster } = ledger;
   const nodes = [...points.keys()];
+  const pointNames = Object.fromEntries(points);
   const outage = createOutage(ledger);
   const passesBefore = new Map<NodeId, number>();
   const armedBy = lastArmedBy(ledger);
   const takedownsBefore = new Map<NodeId, number>();
   const countPasses = async (node: NodeId): Promise<number> =>
-    (await probePoints(cluster, node, ANSWER_MS))?.[points.get(node) ?? ''] ?? 0;
+    (await probePoints(cluster, node, ANSWER_MS))?.[pointNames[node]] ?? 0;
   const arm = async (node: NodeId): Promise<void> => {
     armedBy.set(node, outage);
     takedownsBefore.set(node, countTakedowns(node, ledger));
-    await cluster.crashes.arm(node, { name: points.get(node) ?? '', passes });
+    await cluster.crashes.arm(node, { name: pointNames[node], passes });
     passesBefore.set(node, await countPasses(node));
   };
   // False if the node has survived its point. Undefined if it has not got there, or another fault has killed it.
   const hasDied = async (node: NodeId, withinMs: number): Promise<Observation> => {
     if (countTakedowns(node, ledger) !== takedownsBefore.get(node)) return undefined;
     if (await eventually(cluster.time, withinMs, () => isDown(node, cluster))) return true;
-    return (await countPasses(node)) - (passesBefore.get(node) ?? Infinity) >= passes ? false : undefined;
+    const passesNow = await countPasses(node);
+    const passesAtArming = passesBefore.get(node);
+    const hasSurvived = passesAtArming !== undefined && passesNow - passesAtArming >= passes;
+    return hasSurvived ? false : undefined;
   };
   const confirm = async (withinMs: number, when: string): Promise<Confirmation> => {
     const { masked, ...seen } = await confirmEach(nodes, 'died there', (node) => hasDied(node, withinMs));
@@ -126,10 +126,8 @@ const atMarkedPoints = defineFamily({
       if (point !== undefined) points.set(node, point);
     }
     if (points.size === 0) return `${nodes.join(' ')} passed no point that a crash could be tied to`;
-    return {
-      ...createCrashFault(points, plan.parameters, ledger),
-      named: namedPlan(plan, [...points.keys()]),
-    };
+    const fault = createCrashFault(points, plan.parameters.passes, ledger);
+    return { ...fault, named: namedPlan(plan, fault.nodes) };
   },
 });
 

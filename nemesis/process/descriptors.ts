@@ -36,7 +36,7 @@ export const descriptors = defineNodeFamily({
   strike(nodes, _, ledger) {
     const { cluster } = ledger;
     const condition: Condition = { of: 'descriptors', nodes };
-    const distrust = createDistrustMark(nodes, ledger, true);
+    const distrust = createDistrustMark(nodes, ledger, { mayBeDown: true });
     const lacksDescriptors = async (node: NodeId): Promise<Observation> => {
       const opened = await probeDescriptors(cluster, node, ANSWER_MS);
       if (opened !== undefined) return !opened;

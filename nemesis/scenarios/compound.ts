@@ -23,6 +23,7 @@ import { slowLink } from '../network/slow-link.ts';
 import { slowNode } from '../process/slow-node.ts';
 import { defineScenario } from './scenario-kind.ts';
 
+/** A fault of another family. Its parameters name the nodes, so a kind such as `minority` selects none. */
 interface Part {
   readonly family: FaultFamily;
   readonly kind: string;
@@ -44,9 +45,7 @@ async function combineFaults(parts: readonly Part[], ledger: FaultLedger): Promi
     async inject() {
       for (const fault of faults) await fault.inject();
     },
-    async confirm() {
-      return combineConfirmations(await Promise.all(faults.map((fault) => fault.confirm())));
-    },
+    confirm: async () => combineConfirmations(await Promise.all(faults.map((fault) => fault.confirm()))),
     heal: () => healAll(faults.toReversed()),
   };
 }
@@ -56,7 +55,7 @@ function combineEffects(faults: readonly Fault[]): FaultEffect {
   return faults.some(({ effect }) => effect?.stops) ? { stops: true } : {};
 }
 
-/** Heals every fault, even after one has failed to heal. */
+/** Heals the faults one at a time, even after one has failed to heal. `settleAll` then throws the first error. */
 async function healAll(faults: readonly Fault[]): Promise<Confirmation> {
   const healed: Confirmation[] = [];
   const healings: Promise<void>[] = [];
@@ -78,13 +77,8 @@ export const datacentreLoss = defineScenario({
 
   async begin({ away }, ledger) {
     if (away.length === 0) return 'there is only one node, and half of it is none';
-    return combineFaults(
-      [
-        { family: clients, kind: 'minority', parameters: away },
-        { family: power, kind: 'minority', parameters: away },
-      ],
-      ledger,
-    );
+    const parts = [clients, power].map((family) => ({ family, kind: 'minority', parameters: away }));
+    return combineFaults(parts, ledger);
   },
 });
 
@@ -102,15 +96,13 @@ export const grayFailure = defineScenario({
 
   begin({ node, busyMs, lost, delayMs }, ledger) {
     const nodes = [node];
-    const none = { doubled: 0, late: 0, byMs: 0, corrupt: 0, rate: 0 };
-    return combineFaults(
-      [
-        { family: slowNode, kind: 'one', parameters: { busyMs, nodes } },
-        { family: packets, kind: 'loss', parameters: { aim: node, nodes, lost, ...none } },
-        { family: slowLink, kind: 'one', parameters: { delayMs, nodes } },
-      ],
-      ledger,
-    );
+    const onlyLoss = { lost, doubled: 0, late: 0, byMs: 0, corrupt: 0, rate: 0 };
+    const parts: Part[] = [
+      { family: slowNode, kind: 'one', parameters: { busyMs, nodes } },
+      { family: packets, kind: 'loss', parameters: { aim: node, nodes, ...onlyLoss } },
+      { family: slowLink, kind: 'one', parameters: { delayMs, nodes } },
+    ];
+    return combineFaults(parts, ledger);
   },
 });
 

@@ -65,11 +65,11 @@ interface Strategy {
   readonly needs: readonly Ability[];
   readonly by: readonly StrikeKind[];
   readonly afterMs: Range;
-  readonly muteMs: Range;
+  readonly muteMs?: Range;
   readonly holdMs: Range;
-  readonly alternates: boolean;
+  readonly alternates?: true;
   /** The muted leader keeps a bare majority, which restarts when the leader is struck. */
-  readonly deserts?: true;
+  readonly restartsFollowers?: true;
   readonly overlapMs?: Range;
 }
 
@@ -79,18 +79,14 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
     needs: ['kill'],
     by: ['crash'],
     afterMs: [0, 80],
-    muteMs: [0, 0],
     holdMs: [200, 1500],
-    alternates: false,
   },
   'isolate-elected': {
     words: 'each new leader cut off',
     needs: ['cut'],
     by: ['isolate'],
     afterMs: [0, 80],
-    muteMs: [0, 0],
     holdMs: [200, 1500],
-    alternates: false,
   },
   'crash-unreplicated': {
     words: 'each leader killed after what it appended has reached few others',
@@ -99,7 +95,6 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
     afterMs: [50, 500],
     muteMs: [10, 120],
     holdMs: [200, 1500],
-    alternates: false,
   },
   alternate: {
     words:
@@ -118,15 +113,13 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
     afterMs: [0, 150],
     muteMs: [150, 700],
     holdMs: [200, 1500],
-    alternates: false,
-    deserts: true,
+    restartsFollowers: true,
   },
   overhearing: {
     words: 'each new leader muted, and left to hear all but its successor',
     needs: ['cut', 'delay'],
     by: ['overhear'],
     afterMs: [0, 30],
-    muteMs: [0, 0],
     holdMs: [1500, 4000],
     alternates: true,
     overlapMs: [120, 180],
@@ -139,27 +132,22 @@ export const LEADER_HUNT: Strategy = {
   needs: ['kill', 'cut', 'pause'],
   by: ['crash', 'isolate', 'pause'],
   afterMs: [50, 500],
-  muteMs: [0, 0],
   holdMs: [300, 2000],
-  alternates: false,
 };
 
-export function drawHunt(
-  { by, afterMs, muteMs, holdMs, alternates, deserts, overlapMs }: Strategy,
-  nodes: readonly NodeId[],
-  random: Random,
-): HuntPlan {
+export function drawHunt(strategy: Strategy, nodes: readonly NodeId[], random: Random): HuntPlan {
+  const { by, afterMs, muteMs = [0, 0], holdMs, alternates = false, restartsFollowers, overlapMs } = strategy;
   // Except in `deserted`, a muted leader and the nodes that hear it must not be a majority.
-  const keepsMax = Math.max(1, Math.ceil(nodes.length / 2) - 1);
+  const largestMinority = Math.max(1, Math.ceil(nodes.length / 2) - 1);
   // With `alternates`, all strikes use the same method. Mixing methods would never repeat a situation.
   const method = random.pick(by);
   const chases = Array.from({ length: CHASES }, () => ({
     by: alternates ? method : random.pick(by),
     afterMs: drawWhole(random, afterMs),
     muteMs: drawWhole(random, muteMs),
-    keeps: deserts ? Math.floor(nodes.length / 2) : random.int(keepsMax),
+    keeps: restartsFollowers ? Math.floor(nodes.length / 2) : random.int(largestMinority),
     holdMs: drawWhole(random, holdMs),
-    ...(deserts && { restarts: true }),
+    ...(restartsFollowers && { restarts: true }),
     ...(overlapMs !== undefined && { overlapMs: drawWhole(random, overlapMs) }),
   }));
   return { chases, order: random.shuffle(nodes), alternates };
@@ -170,7 +158,7 @@ class Hunt extends RepeatingFault<HuntPlan> {
   #lastLeader: Leader | undefined;
   /** The node that is struck now, and when it comes back at the latest. */
   #current: { readonly strike: Strike; readonly untilNs: number } | undefined;
-  /** Other strikes, until their nodes are back. If a restart fails, the healing must try again. */
+  /** The strikes of the previous leader or of followers, kept so that `restore` can repeat a failed release. */
   #otherStrikes: readonly Strike[] = [];
   #muted: readonly Link[] = [];
   #firstConfirmation: Confirmation | undefined;
@@ -208,7 +196,7 @@ class Hunt extends RepeatingFault<HuntPlan> {
     const { node } = leader;
     const others = order.filter((other) => other !== node);
     await this.#current?.strike.replacedBy?.(node);
-    // The leader keeps only a bare majority, which may include the previous leader.
+    // The muted leader will keep only a bare majority, for which it may need the previous leader.
     if (restarts === true) await this.#releaseCurrent();
     this.#lastLeader = leader;
     await this.loop.pause(afterMs);
@@ -217,22 +205,22 @@ class Hunt extends RepeatingFault<HuntPlan> {
       await this.ledger.cut(this.#muted);
       await this.loop.pause(muteMs);
     }
+    // With `alternates`, the previous leader comes back only after this leader has been struck.
     if (alternates) this.#otherStrikes = this.#current === undefined ? [] : [this.#current.strike];
     else await this.#releaseCurrent();
     const strike = STRIKES[by](node, this.ledger);
-    const { time } = this.ledger.cluster;
-    this.#current = { strike, untilNs: time.now() + holdMs * NANOS_PER_MS };
+    this.#current = { strike, untilNs: this.ledger.cluster.time.now() + holdMs * NANOS_PER_MS };
     this.#leadersStruck++;
     this.#victims.add(node);
     await strike.begin();
     await this.#unmute();
     if (overlapMs !== undefined) await this.loop.pause(overlapMs);
     if (alternates) await this.#releaseOthers();
-    const restarted = restarts === true ? await this.#restart(others.slice(0, keeps)) : [];
+    const restarted = restarts === true ? await this.#crashAndRestart(others.slice(0, keeps)) : [];
     this.#firstConfirmation ??= combineConfirmations([await strike.confirm(), ...restarted]);
   }
 
-  async #restart(nodes: readonly NodeId[]): Promise<Confirmation[]> {
+  async #crashAndRestart(nodes: readonly NodeId[]): Promise<Confirmation[]> {
     this.#otherStrikes = nodes.map((node) => STRIKES.crash(node, this.ledger));
     for (const node of nodes) this.#victims.add(node);
     await settleAll(this.#otherStrikes.map((strike) => strike.begin()));
@@ -257,15 +245,11 @@ class Hunt extends RepeatingFault<HuntPlan> {
   }
 }
 
-export async function hunt(
-  plan: HuntPlan,
-  description: string,
-  ledger: FaultLedger,
-): Promise<Fault | string> {
+export async function hunt(plan: HuntPlan, words: string, ledger: FaultLedger): Promise<Fault | string> {
   if ((await ledger.leader()) === undefined) return NO_LEADER;
   const stops = plan.chases.some(({ by, restarts }) => by === 'crash' || by === 'pause' || restarts === true);
   const effect = stops ? { stops } : {};
-  return new Hunt(plan, ledger).toFault({ description, effect, nodes: ledger.cluster.nodes });
+  return new Hunt(plan, ledger).toFault({ description: words, effect, nodes: ledger.cluster.nodes });
 }
 
 export const leaderHunt = defineFamily({

@@ -101,6 +101,7 @@ class LeadersInTurn extends RepeatingFault<z.infer<typeof PARAMETERS>> {
     await this.loop.pause(turn.lagMs);
     await this.#cuts.make(minorityCut);
     await this.#cuts.heal(laggingCut);
+    // The first leader's side is a minority now, so the other side elects a leader.
     const second = await awaitLeader(epoch, this.ledger, this.loop);
     if (second === undefined) return;
     const isolation = isolate(second.node, this.#nodes);
@@ -110,6 +111,7 @@ class LeadersInTurn extends RepeatingFault<z.infer<typeof PARAMETERS>> {
     const third = await awaitLeader(second.epoch, this.ledger, this.loop);
     if (third === undefined) return;
     await this.#awaitCommit(third.node, turn.replicateMs);
+    // The second leader returns to the majority, which can now elect it again.
     await this.#cuts.make(minorityCut);
     await this.#cuts.heal(isolation);
     if ((await awaitLeader(third.epoch, this.ledger, this.loop)) !== undefined)
@@ -120,9 +122,9 @@ class LeadersInTurn extends RepeatingFault<z.infer<typeof PARAMETERS>> {
   async #awaitCommit(leader: NodeId, limitMs: number): Promise<void> {
     const { cluster } = this.ledger;
     const deadline = cluster.time.now() + limitMs * NANOS_PER_MS;
-    const known = Math.max(...(await Promise.all(this.#nodes.map((node) => readCommit(node, cluster)))));
+    const highest = Math.max(...(await Promise.all(this.#nodes.map((node) => readCommit(node, cluster)))));
     const leftMs = (deadline - cluster.time.now()) / NANOS_PER_MS;
-    await this.loop.poll(leftMs, POLL_MS, async () => (await readCommit(leader, cluster)) > known);
+    await this.loop.poll(leftMs, POLL_MS, async () => (await readCommit(leader, cluster)) > highest);
   }
 
   protected confirm(): Promise<Confirmation> {

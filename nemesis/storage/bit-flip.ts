@@ -41,6 +41,7 @@ type Places = Readonly<Partial<Record<NodeId, readonly number[]>>>;
 class Flips {
   readonly #cluster: FullCluster;
   readonly #places: Places;
+  /** All flips that this fault has yet to restore. */
   readonly #bits = new Map<NodeId, readonly FlippedBit[]>();
   readonly #latest = new Map<NodeId, readonly FlippedBit[]>();
 
@@ -66,7 +67,7 @@ class Flips {
   }
 
   /** Leaves the node's bits flipped, and hands their repair over to the ledger. */
-  leave(node: NodeId, ledger: FaultLedger): void {
+  leaveFlipped(node: NodeId, ledger: FaultLedger): void {
     const bits = this.#bits.get(node);
     if (bits !== undefined) ledger.leaveDamage(node, () => this.#cluster.disks.unflip(node, bits));
     this.#bits.delete(node);
@@ -75,7 +76,7 @@ class Flips {
 
   /** Such as `n1: wal/1.log at byte 7, 90`. */
   describe(node: NodeId): string {
-    const files = [...Map.groupBy(this.changed(node), ({ file }) => file)];
+    const files = [...Map.groupBy(this.listChangedBytes(node), ({ file }) => file)];
     const places = files.map(
       ([file, bits]) => `${file} at byte ${bits.map(({ offset }) => offset).join(', ')}`,
     );
@@ -83,7 +84,7 @@ class Flips {
   }
 
   /** The bytes that the latest `flip` changed. Two flips of the same bit cancel out. */
-  changed(node: NodeId): FlippedBit[] {
+  listChangedBytes(node: NodeId): FlippedBit[] {
     const bytes = new Map<string, FlippedBit>();
     for (const bit of this.#latest.get(node) ?? []) {
       const place = `${bit.offset} ${bit.file}`;
@@ -93,7 +94,7 @@ class Flips {
   }
 
   /** Flips bits until the node reads one, because a node that writes all the time may overwrite them first. */
-  untilSeenBy(node: NodeId): Promise<Observation> {
+  flipUntilSeen(node: NodeId): Promise<Observation> {
     return eventuallySeen(this.#cluster.time, REFLIP_MS, async () => {
       const observation = await this.isSeenBy(node);
       if (observation !== false) return observation;
@@ -105,12 +106,13 @@ class Flips {
   /** True if the node reads one of the flipped bytes as the flips left it. Undefined if it can read none of them. */
   async isSeenBy(node: NodeId): Promise<Observation> {
     let readable = 0;
-    for (const { file, offset, is } of this.changed(node)) {
+    for (const { file, offset, is } of this.listChangedBytes(node)) {
       const byte = await probeByte(this.#cluster, node, file, offset);
       if (byte === is) return true;
       if (byte !== undefined) readable++;
     }
-    return readable > 0 || this.changed(node).length === 0 ? false : undefined;
+    const isUnreadable = readable === 0 && this.listChangedBytes(node).length > 0;
+    return isUnreadable ? undefined : false;
   }
 }
 
@@ -122,7 +124,7 @@ interface Victims {
 
 function flipWhileRunning(victims: Victims): Fault {
   const { nodes, flips, ledger } = victims;
-  const distrust = createDistrustMark(nodes, ledger, false);
+  const distrust = createDistrustMark(nodes, ledger);
   return {
     description: `bits flipped on the disk of ${nodes.join(' ')}, which run on`,
     nodes,
@@ -134,7 +136,7 @@ function flipWhileRunning(victims: Victims): Fault {
     },
     // A node that cannot open its files, or has deleted them, cannot confirm.
     confirm: () =>
-      confirmFlipped(victims, 'read a byte that is not what they wrote', (node) => flips.untilSeenBy(node)),
+      confirmFlipped(victims, 'read a byte that is not what they wrote', (node) => flips.flipUntilSeen(node)),
     async heal() {
       await flips.restore();
       distrust.clear();
@@ -148,11 +150,11 @@ function flipWhileRunning(victims: Victims): Fault {
  * Stops the nodes and flips bits before they restart. After a crash, a server checks its files and replays its log,
  * which repairs much. After a clean shutdown, it trusts them.
  */
-function flipWhileDown(victims: Victims, isClean: boolean): Fault {
+function flipWhileDown(victims: Victims, { isClean }: { readonly isClean: boolean }): Fault {
   const { nodes, flips, ledger } = victims;
   const isDownAndFlipped = async (node: NodeId): Promise<boolean> =>
-    (await ledger.cluster.state(node)) === 'down' && flips.changed(node).length > 0;
-  const distrust = createDistrustMark(nodes, ledger, false);
+    (await ledger.cluster.state(node)) === 'down' && flips.listChangedBytes(node).length > 0;
+  const distrust = createDistrustMark(nodes, ledger);
   const outage = createOutage(ledger);
   const refused = new Set<NodeId>();
   return {
@@ -170,7 +172,7 @@ function flipWhileDown(victims: Victims, isClean: boolean): Fault {
       confirmFlipped(victims, 'down, with flipped bits by the word of the runtime', isDownAndFlipped),
     async heal() {
       await outage.end(nodes, async (node) => {
-        // A node that fails to start is restarted below, with its bits restored.
+        // `confirmRestored` restarts a node that fails to start here, after its bits are restored.
         await restartOnDamage(node, ledger.cluster).catch(() => refused.add(node));
         // An external program may hang on its files, and not exit.
         if (refused.has(node) && ledger.cluster.system !== undefined) await ledger.cluster.kill(node);
@@ -178,7 +180,7 @@ function flipWhileDown(victims: Victims, isClean: boolean): Fault {
       const kept = nodes.filter(
         (node) => flips.hasFlipped(node) && !refused.has(node) && mayStayDamaged(node, ledger),
       );
-      for (const node of kept) flips.leave(node, ledger);
+      for (const node of kept) flips.leaveFlipped(node, ledger);
       await flips.restore();
       distrust.clear();
       unlockFiles(nodes, ledger);
@@ -230,17 +232,17 @@ export const bitFlip = defineNodeFamily({
   strike(running, { kind, parameters }, ledger) {
     const nodes = chooseDamaged(running, parameters, ledger);
     if (typeof nodes === 'string') return nodes;
-    // The places serve as the seed, so that plans are the same for every runtime.
+    // Only an external system shuts down cleanly. That is drawn here, so that plans are the same for every runtime.
     const isClean =
       kind === 'restart' &&
       ledger.cluster.system !== undefined &&
       createRandom(canonical(parameters.places)).chance(CLEAN_SHUTDOWN_SHARE);
-    // Of several bits, one usually breaks the file's structure, and the node then repairs them all.
+    // Of several flips, one usually breaks a file's structure, and the node then repairs them all.
     const places = isClean
       ? mapValues(parameters.places, (nodePlaces) => nodePlaces.slice(0, 1))
       : parameters.places;
     const victims = { nodes, flips: new Flips(ledger.cluster, places), ledger };
-    const fault = kind === 'running' ? flipWhileRunning(victims) : flipWhileDown(victims, isClean);
+    const fault = kind === 'running' ? flipWhileRunning(victims) : flipWhileDown(victims, { isClean });
     return { ...fault, errors: ANY_ERROR };
   },
 });

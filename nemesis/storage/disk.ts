@@ -55,12 +55,13 @@ const DRAWS: Readonly<Record<string, (random: Random) => z.infer<typeof TROUBLE>
 };
 
 /** `died`: this fault crashed the node. `masked`: another fault hides the result. */
-type DiskState = 'died' | 'faulty' | 'well' | 'masked';
+type DiskState = 'died' | 'faulty' | 'healthy' | 'masked';
 
-/** This disk fault and all active conditions, from which the result of a probe is predicted. */
+/** What the result of a probe is predicted from. */
 interface Expected {
   readonly ledger: FaultLedger;
   readonly trouble: DiskTrouble;
+  /** `others` and this fault's condition, even after healing, when probes check that its delay is gone. */
   readonly conditions: readonly Condition[];
   readonly others: readonly Condition[];
 }
@@ -68,21 +69,21 @@ interface Expected {
 async function observeDisk(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
   const state = await probeForTrouble(node, expected, tries);
   // An error of another fault hides the error of this one.
-  return state === 'well' && mayFailToReadFiles(node, expected.others) ? 'masked' : state;
+  return state === 'healthy' && mayFailToReadFiles(node, expected.others) ? 'masked' : state;
 }
 
 async function probeForTrouble(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
   const { trouble, ledger } = expected;
   if (trouble.slowMs !== undefined) {
     if (await isSlow(node, expected)) return 'faulty';
-    return (await ledger.cluster.state(node)) === 'running' ? 'well' : 'masked';
+    return (await ledger.cluster.state(node)) === 'running' ? 'healthy' : 'masked';
   }
   for (let tried = 0; tried < tries; tried++) {
     const probe = await probeDisk(ledger.cluster, node, ANSWER_MS);
     if (probe === undefined) return explainSilence(node, ledger);
     if (listErrorCodes(trouble).some((code) => probe.error?.includes(code))) return 'faulty';
   }
-  return 'well';
+  return 'healthy';
 }
 
 async function explainSilence(node: NodeId, ledger: FaultLedger): Promise<DiskState> {
@@ -98,7 +99,8 @@ async function isSlow(node: NodeId, { ledger, conditions }: Expected): Promise<b
   for (let tried = 0; tried < SLOW_PROBES; tried++) {
     const probe = await probeDisk(ledger.cluster, node, timeoutMs);
     if (probe === undefined) return false;
-    if (probe.ms < (probe.error === undefined ? PROBE_STEPS : 1) * stepMs) return false;
+    const stepsDone = probe.error === undefined ? PROBE_STEPS : 1;
+    if (probe.ms < stepsDone * stepMs) return false;
   }
   return true;
 }
@@ -124,7 +126,7 @@ async function confirmTrouble(
   const found = `${count('faulty')} of ${nodes.length} nodes found their disk ${describe(expected.trouble)}`;
   const evidence = `${found}, ${count('died')} died of it`;
   if (count('masked') === nodes.length) return maskedBecause(`${evidence}; other faults have taken the rest`);
-  return { confirmed: count('well') === 0, evidence };
+  return { confirmed: count('healthy') === 0, evidence };
 }
 
 function listErrorCodes({ full, failing }: DiskTrouble): string[] {
@@ -172,8 +174,8 @@ const diskTroubles = defineNodeFamily({
       const others = otherConditions(condition, ledger);
       return { ledger, trouble, conditions: [...others, condition], others };
     };
-    // A slow disk kills no node.
-    const distrust = trouble.slowMs === undefined ? createDistrustMark(nodes, ledger, true) : undefined;
+    const canCrash = trouble.slowMs === undefined;
+    const distrust = canCrash ? createDistrustMark(nodes, ledger, { mayBeDown: true }) : undefined;
     let tries = TRIES.first;
     return {
       description: `disk of ${nodes.join(' ')} ${describe(trouble)}`,
@@ -185,7 +187,8 @@ const diskTroubles = defineNodeFamily({
       },
       async confirm() {
         const seen = await confirmTrouble(nodes, expect(), tries);
-        if (trouble.failing !== undefined && !seen.confirmed && seen.masked !== true) tries = TRIES.afterMiss;
+        const isRefuted = !seen.confirmed && seen.masked !== true;
+        if (isRefuted && trouble.failing !== undefined) tries = TRIES.afterMiss;
         return seen;
       },
       async heal() {

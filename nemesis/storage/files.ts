@@ -51,6 +51,7 @@ const truncate: Damage = async (node, cluster, places) => {
 const swap: Damage = async (node, cluster, places) => {
   for (let attempt = 0; attempt < SWAPS_MAX; attempt++) {
     const shifted = places.map((place) => (place + attempt * GOLDEN_RATIO) % 1);
+    // Each place is paired with the next, and the last with its mirror image on the disk.
     const pairs = shifted.map((place, index): [number, number] => [place, shifted[index + 1] ?? 1 - place]);
     const done = await cluster.disks.swap(node, pairs);
     if (done.length > 0) return done.length;
@@ -65,7 +66,7 @@ const KINDS: Readonly<Record<string, { readonly words: string; readonly needs: r
 };
 
 /**
- * Restarts a node on damaged files, and throws if the node refuses them. An outside program may refuse late: etcd
+ * Restarts a node on damaged files, and throws if the node refuses them. An external system may refuse late: etcd
  * listens before it reads its log, and notices lost entries only when the leader refers to them.
  */
 export async function restartOnDamage(node: NodeId, cluster: FullCluster): Promise<void> {
@@ -88,21 +89,25 @@ function createDamageFault(
   ledger: FaultLedger,
 ): Fault {
   const { cluster } = ledger;
-  /** The disks when the fault began, for `rollback`. */
-  const pastDisks = new Map<NodeId, SavedDisk>();
+  const { words } = KINDS[kind];
+  /** The disks when the fault began. Empty unless the kind is `rollback`. */
+  const rollbackDisks = new Map<NodeId, SavedDisk>();
   const originalDisks = new Map<NodeId, SavedDisk>();
   const damaged = new Set<NodeId>();
   const outage = createOutage(ledger);
-  const distrust = createDistrustMark(nodes, ledger, false);
+  const distrust = createDistrustMark(nodes, ledger);
   const refused = new Set<NodeId>();
-  const alter = kind === 'swap' ? swap : truncate;
+  const editFiles = kind === 'swap' ? swap : truncate;
   const damage = async (node: NodeId): Promise<void> => {
     originalDisks.set(node, await cluster.disks.save(node));
-    const past = pastDisks.get(node);
-    const places = ownField(parameters.places, node) ?? [];
-    if (past !== undefined) await cluster.disks.load(past);
-    const isDamaged = past !== undefined || (await alter(node, cluster, places)) > 0;
-    if (isDamaged) damaged.add(node);
+    const rollbackDisk = rollbackDisks.get(node);
+    if (rollbackDisk !== undefined) {
+      await cluster.disks.load(rollbackDisk);
+      damaged.add(node);
+      return;
+    }
+    const changes = await editFiles(node, cluster, ownField(parameters.places, node) ?? []);
+    if (changes > 0) damaged.add(node);
   };
   const restartOrRestore = async (node: NodeId): Promise<void> => {
     try {
@@ -115,13 +120,14 @@ function createDamageFault(
       await cluster.restart(node);
     }
   };
+  const isDownAndDamaged = async (node: NodeId) => (await isDown(node, cluster)) && damaged.has(node);
   return {
-    ...inState(nodes, `killed, ${KINDS[kind].words}`, { stops: true }),
+    ...inState(nodes, `killed, ${words}`, { stops: true }),
     async inject(holds) {
       lockFiles(nodes, ledger);
       noteDamaged(nodes, ledger);
       if (kind === 'rollback') {
-        for (const node of nodes) pastDisks.set(node, await cluster.disks.save(node));
+        for (const node of nodes) rollbackDisks.set(node, await cluster.disks.save(node));
         await cluster.time.sleep(parameters.agoMs);
       }
       distrust.set();
@@ -129,12 +135,7 @@ function createDamageFault(
       holds?.();
       for (const node of nodes) await damage(node);
     },
-    confirm: () =>
-      confirmEach(
-        nodes,
-        `down, ${KINDS[kind].words} by the word of the runtime`,
-        async (node) => (await isDown(node, cluster)) && damaged.has(node),
-      ),
+    confirm: () => confirmEach(nodes, `down, ${words} by the word of the runtime`, isDownAndDamaged),
     async heal() {
       await outage.end(nodes, restartOrRestore);
       distrust.clear();

@@ -37,7 +37,7 @@ function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLed
   const interceptions = new Map<NodeId, Interception>();
   // Even with syncs that are only slow, a node that another fault restarts may not come up in time. But only a
   // failed sync can end a node, so a slow or stuck leader is still found as the leader.
-  const distrust = createDistrustMark(nodes, ledger, rule.effect === 'fail');
+  const distrust = createDistrustMark(nodes, ledger, { mayBeDown: rule.effect === 'fail' });
   const observe = async ([node, interception]: [NodeId, Interception]): Promise<Confirmation> => {
     const { count, file } = await interception.met();
     if (count === 0) return maskedBecause(`${node} began no sync`);

@@ -14,13 +14,13 @@ export interface PumpLink {
   /** While a link is cut, nothing moves and neither side is told. */
   isCut(): boolean;
   bucket?(): TokenBucket | undefined;
-  /** Splits bytes into parcels. `rest` flushes the buffered bytes when the input ends. */
+  /** Splits bytes into parcels. `flush` returns the bytes that are still buffered when the input ends. */
   shape(bytes: Buffer): readonly Parcel[];
-  rest(): readonly Parcel[];
+  flush(): readonly Parcel[];
   /** Called when `bytes` bytes were forwarded in place of `sent` bytes of the sender. */
-  left?(bytes: number, sent: number): void;
+  onForwarded?(bytes: number, sent: number): void;
   /** Called when the input has ended and everything was forwarded. */
-  ended(): void;
+  onEnded(): void;
 }
 
 /** Maximum bytes buffered for a connection. Beyond that, the sender gets back-pressure. */
@@ -28,6 +28,7 @@ const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
 
 interface QueuedParcel {
   bytes: Buffer;
+  /** How many of the sender's bytes the parcel still stands for: none if it is a duplicate. */
   sent: number;
   readonly due: number;
   /** The slot reserved for its next bytes on a rate-limited link. */
@@ -45,8 +46,7 @@ export class BytePump {
   #partlySent: QueuedParcel | undefined;
   #queuedBytes = 0;
   #lastDue = 0;
-  #ended = false;
-  #hasReportedEnd = false;
+  #mustReportEnd = false;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(source: Socket, sink: Socket, link: PumpLink) {
@@ -59,17 +59,18 @@ export class BytePump {
     sink.on('close', () => this.proceed());
   }
 
+  /** Queues bytes of the proxy's own, which the source has not sent. */
   add(bytes: Buffer): void {
     this.#enqueueAll([{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }]);
   }
 
-  /** Call when the source has ended or broken. `PumpLink.ended` follows once all earlier bytes are forwarded. */
+  /** Call when the source has ended or broken. `PumpLink.onEnded` follows once all earlier bytes are forwarded. */
   finish(): void {
-    this.#ended = true;
-    this.#hasReportedEnd = false;
-    this.#enqueueAll(this.#link.rest());
+    this.#mustReportEnd = true;
+    this.#enqueueAll(this.#link.flush());
   }
 
+  /** Forwards what can leave now. Call it whenever the state of the link has changed. */
   proceed(): void {
     clearTimeout(this.#timer);
     if (this.#link.isCut()) {
@@ -82,9 +83,9 @@ export class BytePump {
     this.#sink.uncork();
     if (waitMs !== undefined && waitMs > 0)
       this.#timer = setTimeout(() => this.proceed(), timerMs(Math.ceil(waitMs)));
-    if (this.#ended && this.#next() === undefined && !this.#hasReportedEnd) {
-      this.#hasReportedEnd = true;
-      this.#link.ended();
+    if (this.#mustReportEnd && this.#next() === undefined) {
+      this.#mustReportEnd = false;
+      this.#link.onEnded();
     } else if (this.#queuedBytes <= QUEUED_BYTES_MAX) {
       this.#source.resume();
     }
@@ -110,7 +111,7 @@ export class BytePump {
     this.#inOrder.push({ bytes, sent, due: this.#lastDue });
   }
 
-  /** Forwards everything that is due. Returns the milliseconds until the next parcel is due, if known. */
+  /** Forwards everything that is due. Returns the milliseconds to wait, or undefined if an event will call again. */
   #releaseDue(): number | undefined {
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       if (this.#sink.writableNeedDrain) return undefined;
@@ -140,14 +141,14 @@ export class BytePump {
       else this.#heldBack.shift();
     }
     if (count > 0) this.#sink.write(isWhole ? bytes : bytes.subarray(0, count));
-    // How many of the sender's bytes this write covers: all for a lost parcel, none for a duplicate, else `count`.
-    const settled = isWhole ? next.sent : Math.min(count, next.sent);
-    next.sent -= settled;
+    // A lost parcel has no bytes, but still stands for all that the sender sent.
+    const covered = isWhole ? next.sent : Math.min(count, next.sent);
+    next.sent -= covered;
     next.reservation = undefined;
     next.bytes = bytes.subarray(count);
     this.#queuedBytes -= count;
     this.#partlySent = isWhole ? undefined : next;
-    this.#link.left?.(count, settled);
+    this.#link.onForwarded?.(count, covered);
   }
 
   #discardAll(): void {

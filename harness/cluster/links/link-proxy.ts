@@ -16,7 +16,7 @@ import type { LinkShape } from '../cluster.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import { BytePump, type PumpLink } from './byte-pump.ts';
 import { Gate } from './gate.ts';
-import { MessageShaper } from './message-shaper.ts';
+import { MessageShaper, type Parcel } from './message-shaper.ts';
 import { ProxyConnection, TcpProxy, resetSocket } from './tcp-proxy.ts';
 
 /** Timeout for the receiver to accept a connection. A node that dials directly uses the same. */
@@ -76,9 +76,7 @@ class LinkConnection extends ProxyConnection {
   readonly #gate: Gate;
   #pumps: readonly BytePump[] = [];
   #isEstablished = false;
-  /**
-   * Set if the connection was dialled during a cut, or one side broke during a cut. It is reset when the link heals.
-   */
+  /** Set if the connection was dialled or closed during a cut. It is reset when the link heals. */
   #isBroken = false;
   /** The receiver has forgotten the connection, and the sender must not learn of that. */
   #isForgotten = false;
@@ -121,38 +119,39 @@ class LinkConnection extends ProxyConnection {
     const isCut = (): boolean => this.#gate.isCut;
     const shaper = new MessageShaper(this.#gate);
     const acknowledgements = new Acknowledgements();
-    const undelayed = (bytes: Buffer): ReturnType<PumpLink['shape']> =>
+    const undelayed = (bytes: Buffer): Parcel[] =>
       bytes.length === 0 ? [] : [{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }];
-    const forth: PumpLink = {
+    const messages: PumpLink = {
       isCut,
       bucket: () => this.#gate.bucket,
       shape: (bytes) => shaper.shape(bytes),
-      rest: () => shaper.rest(),
-      left(bytes, sent) {
+      flush: () => shaper.rest(),
+      onForwarded(bytes, sent) {
         acknowledgements.left(bytes, sent);
         // The receiver never sees a lost message, so the proxy acknowledges it.
         const owed = bytes === 0 ? acknowledgements.owed() : undefined;
         if (owed !== undefined) backward.add(owed);
       },
-      ended: () => this.#forwardClose(() => outbound.end()),
+      onEnded: () => this.#forwardClose(() => outbound.end()),
     };
     // The returning bytes are acknowledgements, not messages. A cut stops them, but the shape does not affect them.
-    const back: PumpLink = {
+    const replies: PumpLink = {
       isCut,
       shape: (bytes) => undelayed(acknowledgements.pass(bytes)),
-      rest: () => undelayed(acknowledgements.takeRest()),
-      ended: () => this.#forwardClose(() => inbound.end()),
+      flush: () => undelayed(acknowledgements.takeRest()),
+      onEnded: () => this.#forwardClose(() => inbound.end()),
     };
-    const backward = new BytePump(outbound, inbound, back);
-    return [new BytePump(inbound, outbound, forth), backward];
+    const backward = new BytePump(outbound, inbound, replies);
+    return [new BytePump(inbound, outbound, messages), backward];
   }
 
   /** A graceful close follows the data (byte-pump.ts). A failure resets the other side. */
   #onClose(outbound: Socket, failed: boolean): void {
+    const wasRefused = failed && outbound.destroyed && !this.#isEstablished;
     if (this.inbound.destroyed && outbound.destroyed) {
       clearTimeout(this.#delayedClose?.timer);
-    } else if (failed && outbound.destroyed && !this.#isEstablished && !this.#gate.isCut) {
-      // The receiver refused the connection: it was never open, so there is no slow close.
+    } else if (wasRefused && !this.#gate.isCut) {
+      // The connection was never open, so `closeMs` does not apply.
       this.reset();
     } else if (failed && !this.#isForgotten) {
       this.#forwardClose(() => this.reset());

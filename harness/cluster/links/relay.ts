@@ -105,12 +105,12 @@ export class Relay extends ProxyConnection {
       bucket: () => this.route[way].find(({ bucket }) => bucket !== undefined)?.bucket,
       shape: toParcels,
       // The end of the stream gets the same delay as its bytes.
-      rest: () => toParcels(Buffer.alloc(0)),
-      left: (bytes) => {
+      flush: () => toParcels(Buffer.alloc(0)),
+      onForwarded: (bytes) => {
         unacknowledged += bytes;
         this.forwarded?.(way, bytes);
       },
-      ended: () => {
+      onEnded: () => {
         if (source.errored === null) sink.end();
         else resetSocket(sink);
       },

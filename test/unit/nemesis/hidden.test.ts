@@ -280,7 +280,7 @@ describe('faults that others hide', () => {
     await cluster.processors.slow('n2', 150);
     const waits = { onTimeMs: 100, waitMs: 1000 };
     assert.equal((await countPings(cluster, [LINK], 2, waits)).sent, 0);
-    assert.equal((await countPings(cluster, [LINK], 2, { ...waits, atAnyTime: true })).heard, 2);
+    assert.equal((await countPings(cluster, [LINK], 2, { ...waits, ignoresLateness: true })).heard, 2);
   });
 
   it('should flip bits again when a node overwrites them, and be masked on an empty disk', async () => {
