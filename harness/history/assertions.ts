@@ -17,18 +17,21 @@ export type Broken = {
   readonly broken: string;
   readonly statuses?: JsonObject;
   readonly node?: string;
-  /** The statuses of real nodes kept changing, so they may be a mixture of moments. */
+  /** Present if the statuses kept changing while they were read, so they may never have held at the same time. */
   readonly unconfirmed?: true;
 };
 
-/** The title of the problem about an invariant. */
 export function brokenTitle(name: string): string {
   return `Broken invariant: ${name}`;
 }
 
 /**
- * A failed `always` also has `at` (file and line) and maybe `details`. That of a node program has `trueTime` (`time`
- * without clock faults). That of an external system has `isFromSdk`. With `since`, it failed between then and `time`.
+ * The log entry of an `always` or a `sometimes`. It may have these further fields:
+ *
+ * - `at` (file and line) and `details`, if an `always` failed.
+ * - `trueTime`, in a node program: `time` without the effect of clock faults.
+ * - `isFromSdk`, in an external system.
+ * - `since`, if the exact time is unknown: the assertion failed between `since` and `time`.
  */
 export type AssertionEntry = LogEntry & { readonly name: string; readonly held: boolean };
 
@@ -58,7 +61,6 @@ export function isDeclaration(entry: LogEntry): entry is Declaration {
 /** The event of a record of an SDK that could not be read. Its `message` has the text. */
 export const UNREADABLE = 'unknown-sdk-line';
 
-/** The entries of `always` or of `sometimes` in all logs, each with its node. */
 export function assertionsIn(
   logs: CheckContext['logs'],
   event: 'always' | 'sometimes',
@@ -78,7 +80,6 @@ export function brokenIn(history: History): Marked<Broken>[] {
 /** The error of an operation whose client failed an `always`, which throws outside a node. */
 const IN_CLIENT = new RegExp(`^${CLIENT_BUG}the invariant "(.*)" is broken$`, 's');
 
-/** The name of the `always` that failed in the client of this operation. */
 export function brokenInClient({ error }: Operation): string | undefined {
   return typeof error === 'string' ? IN_CLIENT.exec(error)?.[1] : undefined;
 }

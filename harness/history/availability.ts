@@ -2,9 +2,9 @@
  * Availability around one fault, as clients see it: the share of their requests that succeeded while the fault was in
  * force, and how long they were kept waiting after its end.
  *
- * A client sends nothing while it waits. If each request counted once, long silences would flatter a system: one lost
- * request of two seconds would stand beside hundreds that took a millisecond. So each request is weighted by the time
- * until its client's next one. The share is then what it would be if clients sent at a steady pace.
+ * A client sends nothing while it waits. If each request counted once, one request that hangs for two seconds would
+ * weigh no more than one that takes a millisecond. So each request is weighted by the time until its client's next
+ * request. The share is then what it would be if clients sent at a steady pace.
  *
  * Some requests rightly fail without any fault, such as the request for a lock that is taken. So the share during the
  * fault is compared with the share in the quiet time before it. After the fault, a client is served again once it gets
@@ -27,8 +27,9 @@ export interface Phases {
 
 export interface ClientAvailability {
   readonly thread: number;
-  /** Shares of its requests that succeeded: before the fault, and during it. */
+  /** The share of its requests that succeeded before the fault. */
   readonly quiet: number;
+  /** The share of its requests that succeeded during the fault. */
   readonly fault: number;
   /**
    * How long this client was kept waiting once the fault was over, in milliseconds: from the end of the fault, or from
@@ -43,13 +44,14 @@ export function availabilityOf(
   concurrency: number,
   { quiet, fault, end }: Phases,
 ): ClientAvailability[] {
-  const all = pairCalls(history);
-  const usual = new Set(all.filter(({ completion }) => isWithin(completion, quiet)).map(answerOf));
+  const allCalls = pairCalls(history);
+  const quietCalls = allCalls.filter(({ completion }) => isWithin(completion, quiet));
+  const normalResponses = new Set(quietCalls.map(describeResponse));
   const isServed = (call: Call): boolean => {
     const type = call.completion?.type;
-    return type === 'ok' || (type === 'fail' && usual.has(answerOf(call)));
+    return type === 'ok' || (type === 'fail' && normalResponses.has(describeResponse(call)));
   };
-  const threads = Map.groupBy(all, ({ invoke }) => Number(invoke.process) % concurrency);
+  const threads = Map.groupBy(allCalls, ({ invoke }) => Number(invoke.process) % concurrency);
   return [...threads]
     .sort(([a], [b]) => a - b)
     .flatMap(([thread, calls]) => {
@@ -64,8 +66,8 @@ function isWithin(entry: Operation | undefined, [from, to]: Span): boolean {
   return entry !== undefined && entry.time >= from && entry.time <= to;
 }
 
-/** The kind of an answer: the function and the error, with numbers masked, such as `acquire "held by #"`. */
-function answerOf({ invoke, completion }: Call): string {
+/** The kind of a response: the function and the error, with numbers masked, such as `acquire "held by #"`. */
+function describeResponse({ invoke, completion }: Call): string {
   return `${invoke.f} ${canonical(completion?.error ?? null).replaceAll(/\d+/g, '#')}`;
 }
 
@@ -79,8 +81,8 @@ function shareServed(calls: readonly Call[], [from, to]: Span): number | undefin
   if (first === -1 || begin >= to) return undefined;
   const served = calls.slice(first).reduce((sum, { invoke, completion }, index) => {
     const until = calls.at(first + index + 1)?.invoke.time ?? to;
-    const lasts = Math.min(until, to) - Math.max(invoke.time, begin);
-    return completion?.type === 'ok' && completion.time <= to ? sum + Math.max(0, lasts) : sum;
+    const weight = Math.min(until, to) - Math.max(invoke.time, begin);
+    return completion?.type === 'ok' && completion.time <= to ? sum + Math.max(0, weight) : sum;
   }, 0);
   return served / (to - begin);
 }

@@ -1,8 +1,7 @@
 /**
- * The ways in which an operation can end without success. An *error* says that the system does not work. A *refusal*
- * says that it will not do what was asked, as a shop that is sold out does. A broken system refuses too, so a refusal
- * counts as an *answer* only if the run has seen it before any fault that could break something. The run records that
- * once for each kind, and everything that reads the history agrees on it.
+ * Classifies unsuccessful operations as errors, refusals and answers (README.md). A broken system also refuses
+ * requests, so a refusal counts as an answer only if the run saw it before any harmful fault. The run records each
+ * such kind of refusal in the history, so that all readers classify it alike.
  */
 import { type Json, canonical, isJsonObject } from '../base/json.ts';
 import type { AllowedErrors } from './checker.ts';
@@ -15,8 +14,9 @@ export const ANSWER = 'answer';
 export type Ending = Pick<Operation, 'process' | 'type' | 'f' | 'error'>;
 
 /**
- * The default shares: of the errors that an external system reports as its own, and of those with another possible
- * cause. All errors of a node program are doubtful, because the simulator loses its messages without any fault.
+ * The default for `allowedErrors`. `own` is the share for errors that an external system reports itself. `doubtful` is
+ * the share for errors that the network may have caused. That includes every error of a node program, because the
+ * simulator drops some messages even without a fault.
  */
 export const USUAL_ERRORS = { own: 0.1, doubtful: 0.5 };
 
@@ -25,7 +25,6 @@ const REFUSING_STATUS = /^status 4(?!0[178])\d\d\b/;
 /** The ways in which the harness's clients say that a request reached no program. */
 const NOT_SENT =
   /^\S+ is down$|^no connection: |^connect E[A-Z]+|^no answer within |^the time of the operation was over$/;
-/** How they say that they gave up. */
 const TIMEOUT = /^(?:timed out after|no answer within) /;
 /** The beginning of the error that the harness records if a client threw. */
 export const CLIENT_BUG = 'client threw: ';
@@ -36,7 +35,10 @@ export function isTimeout({ error }: Pick<Operation, 'error'>): boolean {
 
 /** Whether the error says that the system could not take the request, whatever its content. */
 export function isUnavailable({ error }: Pick<Operation, 'error'>): boolean {
-  return typeof error === 'string' && [TIMEOUT, NOT_SENT, /^status 50[234]\b/].some((one) => one.test(error));
+  return (
+    typeof error === 'string' &&
+    [TIMEOUT, NOT_SENT, /^status 50[234]\b/].some((pattern) => pattern.test(error))
+  );
 }
 
 export function isClientBug({ error }: Pick<Operation, 'error'>): boolean {
@@ -73,7 +75,7 @@ export function errorText(error: Json): string {
   return typeof text === 'string' ? text : canonical(text);
 }
 
-/** The operation with the status of its failure, or with the message without its values. */
+/** Such as `read: status 500`. An error without an HTTP status is described by its message, without values. */
 export function describeErrorKind(ending: Ending): string {
   const status = /^status \d+/.exec(errorText(ending.error ?? null))?.[0];
   return `${ending.f}: ${status ?? describeErrorMessage(ending)}`;
@@ -84,7 +86,7 @@ export function describeErrorMessage({ error = null }: Ending): string {
   return messageTemplate(errorText(error).replace(/^\{(.*)\}$/, '$1'));
 }
 
-/** The operation with the status of its refusal, or with the message without its values. */
+/** Such as `buy: status 409`. Histories store this text in their `ANSWER` entries. */
 export function refusalKind({ f, error }: Ending): string {
   const text = typeof error === 'string' ? error : '';
   return `${f}: ${REFUSING_STATUS.exec(text)?.[0] ?? messageTemplate(text)}`;

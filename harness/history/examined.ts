@@ -8,7 +8,7 @@ import type { Examined, LeftOut, Verdict } from './checker.ts';
 
 /** The most left-out functions that a message lists by name. */
 const NAMED_MAX = 8;
-const USUAL_REMEDY = {
+const DEFAULT_REMEDY = {
   none: 'Make sure that the operations which this checker reads succeed: run longer, or with fewer faults.',
   leftOut:
     'Rename these operations to names that the checker supports, or choose a checker that supports them.',
@@ -21,14 +21,19 @@ export function requireEvidence(verdict: Verdict): Verdict {
   const missed = examined.leftOut?.filter(({ matters }) => matters) ?? [];
   if (missed.length > 0) {
     const why = `The checker skipped operations that could change the verdict: ${leftOutWords(missed)}.`;
-    return withheld(verdict, 'Operations were left out', why, examined.remedy ?? USUAL_REMEDY.leftOut);
+    return toUnknownVerdict(
+      verdict,
+      'Operations were left out',
+      why,
+      examined.remedy ?? DEFAULT_REMEDY.leftOut,
+    );
   }
   if (!valid || examined.judged > 0) return verdict;
   const why = `There were no ${examined.what ?? 'operations'} to check.`;
-  return withheld(verdict, 'Nothing was judged', why, examined.remedy ?? USUAL_REMEDY.none);
+  return toUnknownVerdict(verdict, 'Nothing was judged', why, examined.remedy ?? DEFAULT_REMEDY.none);
 }
 
-function withheld(verdict: Verdict, title: string, why: string, remedy: string): Verdict {
+function toUnknownVerdict(verdict: Verdict, title: string, why: string, remedy: string): Verdict {
   const summary = `${why} ${remedy}`;
   return {
     ...verdict,
@@ -40,8 +45,8 @@ function withheld(verdict: Verdict, title: string, why: string, remedy: string):
 
 /** `1,204 reads`, `1 log entry`. */
 export function judgedWords({ judged, what = 'operations' }: Examined): string {
-  const one = what.replace(/(ies|(?<=ch)es|s)\b/, (ending) => (ending === 'ies' ? 'y' : ''));
-  return plural(judged, one, what);
+  const singular = what.replace(/(ies|(?<=ch)es|s)\b/, (ending) => (ending === 'ies' ? 'y' : ''));
+  return plural(judged, singular, what);
 }
 
 /** `incr (12), decr (3)`. */

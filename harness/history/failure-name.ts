@@ -15,7 +15,7 @@ export function failureName(checker: string, problem: Titled): string {
   return formatName({ check: checker, kind: problemKind(problem) + when, origin: problem.origin });
 }
 
-/** Evidence that stands under the name or the claim of another check must say whose it is. */
+/** Prefixes the sentence with the checker that found it, if a report shows it under another checker. */
 export function attribute(sentence: string, foundBy: string, shownUnder: string): string {
   return foundBy === shownUnder ? sentence : `From another check, "${foundBy}": ${sentence}`;
 }
@@ -28,17 +28,17 @@ export function fatalName(kind: string, summary: string): string {
   return formatName({ check: kind, origin });
 }
 
-/** The summary of such a failure as a stack. That of a crash has one, and that of an endless loop names its frame. */
+/** Turns the frame in the summary of an endless loop into a stack trace. The summary of a crash already has one. */
 export function fatalStack(summary: string): string {
   return summary.replace(LOOP_FRAME, '\n    at $1\n');
 }
 
-/** A node that is down gives the same error thousands of times in a row. */
+/** Caches the last result, because a node that is down gives the same error thousands of times in a row. */
 let latest = { line: '', template: '' };
 
 /** The first line of a message, without the parts that change from run to run. */
 export function messageTemplate(message: string): string {
-  // Without its digits, a secret would no longer be recognized.
+  // Secrets are hidden first, because they cannot be recognized once their digits are removed.
   const line = hideValues(message.slice(0, 4 * ORIGIN_MAX).split('\n', 1)[0]);
   if (line !== latest.line) latest = { line, template: removeVaryingParts(line) };
   return latest.template;

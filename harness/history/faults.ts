@@ -1,6 +1,6 @@
 /**
- * Faults in a history. Each operation of the nemesis has two entries: the request, which names the fault, and the
- * outcome in words. Stored histories have those words, so they stay, and only this file reads them.
+ * Reads the faults of a history. To start or stop a fault, the nemesis writes two entries: a request, whose value is an
+ * object with the fault's id, and then an outcome, whose value is a text.
  */
 import { type Json, isJsonObject } from '../base/json.ts';
 import type { History } from './operation.ts';
@@ -26,6 +26,7 @@ export interface FaultSpan {
 /** The faults that the nemesis was asked for, in order. */
 export function listRequestedFaults(history: History): FaultSpan[] {
   const spans = new Map<number, FaultSpan>();
+  // The fault of the latest request. The outcome that follows a request does not repeat the id.
   let span: FaultSpan | undefined;
   for (const { process, f, time, value } of history) {
     if (process !== 'nemesis' || !/^(start|stop)-/.test(f)) continue;
@@ -46,7 +47,6 @@ export function listRequestedFaults(history: History): FaultSpan[] {
   return [...spans.values()];
 }
 
-/** The faults that were injected, in order. */
 export function faultSpans(history: History): FaultSpan[] {
   return listRequestedFaults(history).filter(({ whySkipped }) => whySkipped === undefined);
 }

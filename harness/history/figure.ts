@@ -107,9 +107,9 @@ export const nameProcessLane = (process: number | string): string => `process ${
 /** A lane for each process, in the order of their first calls. */
 export function processLanes(calls: readonly Call[], markOf: (call: Call) => Mark): Lane[] {
   const sorted = calls.toSorted((left, right) => left.invoke.index - right.invoke.index);
-  return [...Map.groupBy(sorted, ({ invoke }) => invoke.process)].map(([process, own]) => ({
+  return [...Map.groupBy(sorted, ({ invoke }) => invoke.process)].map(([process, processCalls]) => ({
     name: nameProcessLane(process),
-    marks: own.map((call) => markOf(call)),
+    marks: processCalls.map((call) => markOf(call)),
   }));
 }
 

@@ -1,6 +1,5 @@
 /**
- * Unusual behaviours of a run's clients, which a search picks at random. A search draws them
- * (harness/explore/strategies/draw-clients.ts). An absent field means the usual behaviour, and draws nothing.
+ * Unusual behaviours of a run's clients, which a search picks at random. An absent field means the usual behaviour.
  */
 export interface Habits {
   /**

@@ -120,7 +120,7 @@ export function pairCalls(history: History): Call[] {
 export function callsAt(indices: readonly number[], history: History): Call[] {
   const calls = new Map<number, Call>();
   for (const index of indices) {
-    const place = placeOf(index, history);
+    const place = findPosition(index, history);
     if (history.at(place)?.index !== index || !isClient(history[place])) continue;
     const call = callAround(place, history);
     calls.set(call.invoke.index, call);
@@ -135,7 +135,7 @@ export function toHistory(calls: readonly Call[]): History {
 }
 
 /** The position of the entry with this index. In a partial history, the two differ. */
-function placeOf(index: number, history: History): number {
+function findPosition(index: number, history: History): number {
   return firstIndexWhere(0, history.length, (place) => history[place].index >= index);
 }
 
@@ -163,14 +163,18 @@ export function countOutcomes(history: History): Record<string, OutcomeCounts> {
   const open: ((typeof counts)[string] | undefined)[] = [];
   for (const { process, type, f } of history) {
     if (typeof process !== 'number') continue;
-    const count = type === 'invoke' ? (counts[f] ??= { ok: 0, fail: 0, info: 0 }) : open[process];
-    open[process] = type === 'invoke' ? count : undefined;
-    if (count === undefined) continue;
-    if (type === 'invoke') count.info++;
-    else {
-      count.info--;
-      count[type]++;
+    if (type === 'invoke') {
+      // A call counts as `info` until its completion arrives.
+      const count = (counts[f] ??= { ok: 0, fail: 0, info: 0 });
+      count.info++;
+      open[process] = count;
+      continue;
     }
+    const count = open[process];
+    open[process] = undefined;
+    if (count === undefined) continue;
+    count.info--;
+    count[type]++;
   }
   return counts;
 }

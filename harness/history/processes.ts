@@ -6,14 +6,12 @@
 import { isClient, type Operation } from './operation.ts';
 
 interface ProcessState {
-  /** The open invocation, and its position. */
   open: Operation | undefined;
   openPlace: number;
-  /** Position of the `info` that ended this process, or -1. */
-  retiredPlace: number;
+  /** The position of the `info` that ended this process, if it has ended. */
+  retiredPlace: number | undefined;
 }
 
-/** Why an entry is not allowed at its position. */
 export interface Violation {
   /** For example "process 3 invokes read, but its write of line 12 is not completed: expected a completion first". */
   readonly message: string;
@@ -51,7 +49,11 @@ export class Processes {
   /** Takes the next entry. Returns the rule that it breaks, if any. */
   take(operation: Operation, place: number): Violation | undefined {
     if (!isClient(operation)) return undefined;
-    const state = (this.#states[operation.process] ??= { open: undefined, openPlace: 0, retiredPlace: -1 });
+    const state = (this.#states[operation.process] ??= {
+      open: undefined,
+      openPlace: 0,
+      retiredPlace: undefined,
+    });
     if (operation.type === 'invoke') return this.#invoke(operation, place, state);
     return this.#complete(operation, place, state);
   }
@@ -67,8 +69,8 @@ export class Processes {
         `but its ${open.f} of ${where} is not completed: expected a completion first`,
       );
     }
-    if (retiredPlace === -1) return undefined;
-    state.retiredPlace = -1;
+    if (retiredPlace === undefined) return undefined;
+    state.retiredPlace = undefined;
     const where = `${this.#unit} ${retiredPlace}`;
     return this.#violation(
       operation,

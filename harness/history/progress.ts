@@ -1,8 +1,6 @@
 /**
- * The progress phase in a history. After the faults, a majority of healthy nodes is left alone and must complete its
- * clients' operations. Safety means that nothing bad happens; progress means that something good does. The nemesis
- * marks the beginning and the end of the phase with the two entries defined here, and the operations between them are
- * the proof. The engine writes these entries and the checker reads them, so neither depends on the other.
+ * The entries that begin and end the progress phase. After the faults, the run removes a minority of the nodes, and the
+ * healthy majority must complete its clients' operations. The checker reads the operations between the two entries.
  */
 import type { Json } from '../base/json.ts';
 import { pairCalls, type Call, type History } from './operation.ts';
@@ -15,7 +13,6 @@ export const PROGRESS_START = `start-${PROGRESS}`;
 /** The nemesis entry that ends the phase. Its value is a `ProgressStop`. It is missing if the phase was interrupted. */
 export const PROGRESS_STOP = `stop-${PROGRESS}`;
 
-/** The nodes that take part, and the time limit. */
 export type ProgressStart = {
   /** The majority: connected and running. */
   readonly alone: readonly string[];
@@ -27,7 +24,6 @@ export type ProgressStart = {
   readonly limitMs: number;
 };
 
-/** What the harness observed at the end of the phase. */
 export type ProgressStop = {
   /** Whether a probe confirmed that the minority was gone. */
   readonly confirmed: boolean;
@@ -37,7 +33,7 @@ export type ProgressStop = {
 
 export interface ProgressPhase {
   readonly start: ProgressStart;
-  /** Missing if the phase was interrupted. */
+  /** Absent if the phase was interrupted. */
   readonly stop?: ProgressStop;
   /** The clients' operations that began in the phase. */
   readonly calls: readonly Call[];
@@ -45,7 +41,6 @@ export interface ProgressPhase {
   readonly window: readonly [number, number];
 }
 
-/** The progress phase of this history, if it has one. */
 export function findProgress(history: History): ProgressPhase | undefined {
   const opening = history.find((entry): entry is Marked<ProgressStart> =>
     isMark(entry, PROGRESS_START, 'alone'),

@@ -20,6 +20,7 @@ import type { Operation } from './operation.ts';
 import { PackedHistory } from './formats/packed.ts';
 import { Processes } from './processes.ts';
 
+/** The nemesis entries whose values contain error messages. */
 const WITH_MESSAGES = [UNCAUGHT, STARTUP, INVARIANTS];
 
 export interface RecorderSink {
@@ -140,8 +141,6 @@ export function openRecorder(path: string, isSimulated = false): Recorder {
 }
 
 /**
- * A recorder that writes to a sink.
- *
  * @param name how errors refer to the sink
  */
 export function recordTo(name: string, sink: RecorderSink, isSimulated = false): Recorder {
@@ -154,7 +153,7 @@ export function hideInEntry(entry: Operation, options: NoteOptions): Operation {
   return mayHaveSecret ? hideInStored(entry) : hideInMessages(entry);
 }
 
-/** Checkers shorten messages and drop their digits, after which the registry would not find a secret. */
+/** Hides secrets in error messages even in memory. Once a checker has shortened a message, they cannot be found. */
 function hideInMessages(entry: Operation): Operation {
   if (entry.process === 'nemesis' && WITH_MESSAGES.includes(entry.f)) return hideInTexts(entry);
   if (entry.error === undefined) return entry;

@@ -1,7 +1,7 @@
 /**
- * Recovery in a history. With all faults healed, the nemesis waits until the system serves again, and records how the
- * wait ended. After the final operations, the audit asks for all that worked before the faults, and records its
- * result. The engine writes these entries and the checkers read them, so neither depends on the other.
+ * The history entries that say whether the system recovered from its faults. A run has two such steps. First it heals
+ * all faults and waits until clients are served again (`Wait`). After the final operations, the audit retries every
+ * node and key that worked before the faults (`AuditResult`). Times are in nanoseconds since the start of the test.
  */
 import { type Json, isJsonObject } from '../base/json.ts';
 import type { History, Operation } from './operation.ts';
@@ -11,26 +11,33 @@ export const RECOVERY = 'recovery';
 /** The nemesis entry about nodes that do not serve after all faults were healed. Its value is an `Unhealthy`. */
 export const UNHEALTHY = 'unhealthy';
 
-/** The outcome of one wait for recovery. Times are in nanoseconds since the start of the test. */
+/** The outcome of one wait for recovery. */
 export type Wait = {
   /** When the last fault was healed. */
   readonly healed: number;
-  /** The end of the time for faults: the time limit, plus the time that stalls have cost so far. */
+  /** When the run stops injecting faults: its time limit, extended by the duration of all stalls so far. */
   readonly limit: number;
-  /** Present if the wait timed out: the functions that had not succeeded again. Empty if nothing succeeded at all. */
+  /**
+   * Present if the wait timed out. It lists the operations, by `f`, that had not succeeded since the healing. The list
+   * is empty if no operation at all had succeeded.
+   */
   readonly stuck?: readonly string[];
-  /** Present with `stuck` if those functions worked before a fault, so that refusals are no excuse. */
+  /**
+   * Present if a stuck operation had succeeded before the faults. The checker then reports a violation even if the
+   * system now refuses that operation, which it might otherwise accept as a normal response such as "sold out".
+   */
   readonly isOwed?: true;
   /** Present with `stuck` if instances of an application did not recover. */
   readonly lags?: readonly Lag[];
 };
 
-/** An operation or event `f` that an instance has not done again. `symptom` says so after its name: `ran no job`. */
+/** An instance of an application that has not resumed one kind of work since the faults were healed. */
 export type Lag = {
   readonly node: string;
   readonly f: string;
+  /** Completes a sentence that begins with the instance's name, such as `ran no job`. */
   readonly symptom: string;
-  /** Present if `f` succeeds again, but too rarely: the errors among its latest attempts. */
+  /** Present if the operation succeeds again, but too rarely. It counts the instance's latest attempts. */
   readonly rate?: { readonly errors: number; readonly attempts: number };
 };
 
@@ -42,33 +49,34 @@ export type Unhealthy = { readonly nodes: readonly string[]; readonly why: strin
  */
 export const AUDIT = 'audit';
 
-/** An operation that kept failing until the recovery limit. Times are in nanoseconds since the start of the test. */
+/** An operation that the audit retried until the recovery limit, without success. */
 export type Outage = {
   readonly f: string;
   /** The key of the attempts, unless the workload has no keys. */
   readonly key?: Json;
   /** The node that failed. Absent if no node served the operation. */
   readonly node?: string;
-  /** The minority that the audit had taken away. Absent if the cluster was whole. */
+  /** The nodes that the audit had removed to test the remaining majority. Absent if it had removed none. */
   readonly away?: readonly string[];
-  /** True for a final operation on a key that has an acknowledged write. */
+  /** Present if this is a final read, so that an acknowledged write to the key was never read back. */
   readonly isUnread?: true;
   readonly error: string;
-  /** When the latest success began on any key with such an outage. Absent if there was none. */
+  /** The last success before the outage: when it began, on any of the affected keys. Absent if there was none. */
   readonly servedNs?: number;
-  /** When the first of the failures in a row ended. */
+  /** When the outage's first failure ended. */
   readonly failedNs: number;
-  /** When the last fault between those two times began that has hit the outage's node. */
+  /** The start of the likely cause: the last fault on `node` between `servedNs` and `failedNs`. */
   readonly hitNs?: number;
-  /** The index of that failure, if the history has it. */
+  /** The history index of the outage's first failure. Absent if the audit sent it outside the history. */
   readonly operation?: number;
 };
 
-/** What a node did for clients, as the verdict needs it. The counts include repeats, so reports do not show them. */
+/** How much one node served. The counts include operations outside the history, so reports do not show them. */
 export type NodeService = {
   readonly node: string;
-  /** Its successful operations before the first fault, and after the last fault of the schedule. */
+  /** The number of its successes before the first fault. */
   readonly before: number;
+  /** The number of its successes after the last scheduled fault. */
   readonly after: number;
   /** Whether the node led at some time. Absent if no node was seen to lead. */
   readonly led?: boolean;
@@ -79,7 +87,7 @@ export type NodeService = {
 };
 
 export type AuditResult = {
-  /** When the audit began. Later operations go to chosen nodes, which may rightly refuse them. */
+  /** When the audit began. It sends operations to every node, so later failures may be a follower's refusals. */
   readonly beganNs: number;
   /** Present if a violation or the user has ended the audit early. */
   readonly wasStopped?: true;
@@ -88,27 +96,29 @@ export type AuditResult = {
   readonly outages: readonly Outage[];
   /** The number of keys with an outage. Absent if `outages` lists them all. */
   readonly stuckKeyCount?: number;
-  /** The number of further keys that may be stuck, and that the audit could not try. */
+  /** The number of keys that may also have an outage, but that the audit could not try. */
   readonly otherKeyCount?: number;
-  /** The keys with an acknowledged write that no final operation has reached, although none is known to be failing. */
+  /** The keys that have an acknowledged write but no successful final read, and no known outage. */
   readonly unread: readonly Json[];
-  /** The operations that the audit sent. */
+  /** The number of operations that the audit sent. */
   readonly attempts: number;
   /** The number of keys that had final reads, or should have had one. */
   readonly keyCount: number;
   readonly nodes: readonly NodeService[];
-  /** Whether the audit has taken a minority away. */
+  /** Whether the audit removed a minority of the nodes, to test that the others can serve without them. */
   readonly hadRemoval: boolean;
-  /** The minorities without which the other nodes served old keys. */
+  /** Each set of nodes that the audit removed, and without which the other nodes still served the existing keys. */
   readonly servedWithout: readonly (readonly string[])[];
   /** When the audit began to repeat operations outside the history. Absent if it repeated none. */
   readonly repeatedNs?: number;
 };
 
 export const describeExit = (node: string): string => `the program of ${node} exited`;
-/** Whether the exit of this node is the reason. The history has only the words. */
+
+/** Whether the nodes are unhealthy because this node's program exited. The history stores only the text. */
 export const isExitOf = ({ why }: Unhealthy, node = ''): boolean => why.startsWith(describeExit(node));
 
+/** A nemesis entry whose value has a known type. */
 export type Marked<Value> = Operation & { readonly value: Value };
 
 export function waitsIn(history: History): Marked<Wait>[] {
@@ -123,19 +133,19 @@ export function findAudit(history: History): Marked<AuditResult> | undefined {
   return history.findLast((entry): entry is Marked<AuditResult> => isMark(entry, AUDIT, 'outages'));
 }
 
-/** The outages that reports tell, by node. A key that no node serves also fails at each single node. */
+/** Groups outages by node. If some failed on every node, returns only those, since they explain the per-node ones. */
 export function groupOutages(outages: readonly Outage[]): Outage[][] {
   const byNode = Map.groupBy(outages, ({ node }) => node);
   const everywhere = byNode.get(undefined);
   return everywhere === undefined ? [...byNode.values()] : [everywhere];
 }
 
-/** The entries before the audit. */
 export function beforeAudit(history: History): History {
   const audit = findAudit(history);
   return audit === undefined ? history : history.filter(({ time }) => time <= audit.value.beganNs);
 }
 
+/** Whether this is a nemesis entry with this name, and its value has the `field` that identifies its type. */
 export function isMark({ process, f, value }: Operation, name: string, field: string): boolean {
   return process === 'nemesis' && f === name && isJsonObject(value) && field in value;
 }

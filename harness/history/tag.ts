@@ -1,7 +1,7 @@
 /**
- * Tags tell the compiler the names of checkers and workloads. A tag is an optional property that never exists. So a
- * tagged type accepts all that the plain type accepts, and `[register].push(counter)` compiles. A literal type would
- * refuse that.
+ * Tags carry the names of checkers and workloads in their types. A tag is an optional property that never exists at run
+ * time, so a tagged type accepts every value of the plain type. With a literal type for the name, code such as
+ * `[register].push(counter)` would not compile.
  */
 
 /** A marker with which `defineTarget` checks the names of operations and checkers. It does not exist at run time. */

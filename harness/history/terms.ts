@@ -1,10 +1,9 @@
 /**
- * The terms that a server's `leads` function has returned, as the history records them, and the rule that they must
- * obey. A run uses the rule to stop early, and checkers/standard/leader-terms.ts for the verdict.
+ * The leader terms that a server's `leads` function has returned, and their rule: a node must not acknowledge a write
+ * as the leader of a term if another node has led that term, or if a higher term began before it.
  *
- * It proves nothing that a node says that it leads an old term. It may be deposed, or have won with votes that were
- * long under way. A new leader of etcd even reports its predecessor's term until it has committed an entry. None of
- * these commits a write, so only a leader that has acknowledged one can break the rule.
+ * The rule needs a write, because a mere claim to lead an old term proves nothing. The node may be deposed, or may have
+ * won with delayed votes. A new leader of etcd even reports its predecessor's term until it has committed an entry.
  */
 import { faultSpans } from './faults.ts';
 import type { History, Operation } from './operation.ts';
@@ -19,7 +18,7 @@ export type LeaderTerm = {
   readonly group: string;
   /** When the node first said so. */
   readonly seenNs: number;
-  /** When it was last asked without saying so. It has begun to lead the term after that. */
+  /** The last time at which the node did not yet report this term. Its leadership began after that. */
   readonly afterNs?: number;
   /** The invocation of a write that the node has acknowledged between the two responses. */
   readonly write?: { readonly index: number; readonly time: number };
@@ -33,7 +32,7 @@ export type TermEntry = Operation & { readonly node: string; readonly value: Lea
 
 export interface TermConflict {
   readonly earlier: TermEntry;
-  /** It has a write, and the term of `earlier` or a lower one. */
+  /** This leader acknowledged a write, in the same term as `earlier` or in a lower one. */
   readonly later: TermEntry;
 }
 
@@ -62,6 +61,7 @@ export function findTermConflict(later: TermEntry, entries: readonly TermEntry[]
   const earlier = known.findLast(({ node, time, index, value }) => {
     if (time > write.time || value.term < term) return false;
     if (value.term === term) return node !== later.node;
+    // This entry has a higher term. It conflicts only if it certainly began before the term of `later` did.
     return node === later.node ? index < first.index : time <= afterNs;
   });
   return earlier && { earlier, later };

@@ -6,7 +6,7 @@ import type { History } from './operation.ts';
 import { capitalized } from '../base/words.ts';
 import type { Verdict } from './checker.ts';
 
-/** Checkers quote each other's results, and journals keep only summaries. So only these words tell of a timeout. */
+/** Timeouts are recognized by these phrases, because journals keep only the text of a summary. */
 export const TIMED_OUT = 'the check timed out';
 export const TIME_UP = 'the time was up';
 
@@ -23,22 +23,25 @@ export function mentionsTimeout(text: string): boolean {
 }
 
 /**
- * The verdict with a summary that tells if its time was up, because searches and suites keep only the summary.
+ * If a check timed out, adds that to its summary, because searches and suites keep only the summary.
  *
- * @param isLate whether the checker has used all of its time. A user's checker has its own words for that.
+ * @param isLate whether the checker has used all of its time. A user's checker may not use the phrases above.
  */
 export function withTimeUp(verdict: Verdict, isLate: boolean): Verdict {
   const { valid, summary, problems } = verdict;
   if (valid !== 'unknown' || mentionsTimeout(summary)) return verdict;
-  const wasUp = isLate || problems.some(({ explanation }) => mentionsTimeout(explanation));
-  return wasUp ? { ...verdict, summary: `${closed(summary)} ${capitalized(TIME_UP)}.` } : verdict;
+  const hasTimedOut = isLate || problems.some(({ explanation }) => mentionsTimeout(explanation));
+  return hasTimedOut ? { ...verdict, summary: `${endSentence(summary)} ${capitalized(TIME_UP)}.` } : verdict;
 }
 
-/** Adds the command's remedy to a text that tells of a check whose time was up. It replaces that of another command. */
+/** If the text mentions a timeout, appends this command's remedy, and removes the remedy of any other command. */
 export function withMoreTime(text: string, command: keyof typeof MORE_TIME): string {
   if (!mentionsTimeout(text)) return text;
-  const bare = Object.values(MORE_TIME).reduce((rest, remedy) => rest.replace(` ${remedy}`, ''), text);
-  return `${closed(bare)} ${MORE_TIME[command]}`;
+  const withoutRemedy = Object.values(MORE_TIME).reduce(
+    (rest, remedy) => rest.replace(` ${remedy}`, ''),
+    text,
+  );
+  return `${endSentence(withoutRemedy)} ${MORE_TIME[command]}`;
 }
 
 /** The checks of a stored run, with the remedy for the command that made the run. */
@@ -52,7 +55,7 @@ export function addTimeoutAdvice<Check extends Verdict>(
   );
 }
 
-function closed(text: string): string {
+function endSentence(text: string): string {
   return /[.!?]$/.test(text) ? text : `${text}.`;
 }
 

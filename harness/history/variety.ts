@@ -25,24 +25,32 @@ export function varietyOf({
   settings,
   startTrouble,
 }: Varied): Variation[] {
-  const about = (subject: Variation['subject'], all: readonly string[]): Variation[] =>
-    all.map((words) => ({ subject, words }));
+  const toVariations = (subject: Variation['subject'], phrases: readonly string[]): Variation[] =>
+    phrases.map((words) => ({ subject, words }));
   const values = Object.entries(options).map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
-  // Nothing has checked the settings of a stored plan.
+  // The settings of a stored plan are not validated, so they may have any shape.
   const late = isJsonObject(settings) && Array.isArray(settings['late']) ? (settings['late'] as Json[]) : [];
   return [
-    ...about('start', describeStartTrouble(startTrouble)),
-    ...about('habit', habits === undefined ? [] : habitWords(habits)),
-    ...about('options', values.length === 0 ? [] : [values.join(', ')]),
-    ...about(
+    ...toVariations('start', describeStartTrouble(startTrouble)),
+    ...toVariations('habit', habits === undefined ? [] : describeHabits(habits)),
+    ...toVariations('options', values.length === 0 ? [] : [values.join(', ')]),
+    ...toVariations(
       'rare paths',
       rarePaths === 0 ? [] : [`${percent(rarePaths)} of the code paths marked with rarely() are enabled`],
     ),
-    ...about('late messages', late.filter(isJsonObject).map(lateWords)),
+    ...toVariations('late messages', late.filter(isJsonObject).map(describeLateMessages)),
   ];
 }
 
-function habitWords({ contention, keyLife, mixMs, bursts, crowd, patienceMs, impatience }: Habits): string[] {
+function describeHabits({
+  contention,
+  keyLife,
+  mixMs,
+  bursts,
+  crowd,
+  patienceMs,
+  impatience,
+}: Habits): string[] {
   const slowMs = crowd?.slowMs ?? 0;
   return [
     contention !== undefined && `use ${contention} times the usual number of clients per key`,
@@ -61,7 +69,7 @@ function habitWords({ contention, keyLife, mixMs, bursts, crowd, patienceMs, imp
   ].filter((words) => typeof words === 'string');
 }
 
-function lateWords({ types, chance, everyMs, mostMs, copies }: JsonObject): string {
+function describeLateMessages({ types, chance, everyMs, mostMs, copies }: JsonObject): string {
   const which = isJsonObject(types)
     ? `${percent(Number(types['share']))} of the types`
     : `the types ${JSON.stringify(types)}`;

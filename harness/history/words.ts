@@ -4,7 +4,7 @@ import { capitalized } from '../base/words.ts';
 import type { Call } from './operation.ts';
 import { hideSecrets } from '../base/passwords.ts';
 
-/** Number of items or characters shown at both ends of a long value. Mistakes usually show at the end. */
+/** Number of items or characters shown at both ends of a long value. A wrong element is usually near the end. */
 const LIST_ENDS = { first: 2, last: 8 } as const;
 const TEXT_ENDS = { first: 8, last: 40 } as const;
 
@@ -14,7 +14,7 @@ const TEXT_ENDS = { first: 8, last: 40 } as const;
  */
 export function show(given: Json | undefined): string {
   if (given === undefined) return '?';
-  // Before anything is left out, which could be the name of a secret.
+  // Secrets are hidden before the value is shortened, which could remove the name that identifies them.
   const value = hideSecrets(given);
   if (value === null) return 'nil';
   if (typeof value === 'string') return JSON.stringify(withoutMiddle(value, TEXT_ENDS));
@@ -31,7 +31,7 @@ export function withRoundedMs(text: string): string {
   });
 }
 
-/** A key as a text, as the client of an outside system gets it. */
+/** A key as a text, as the client of an external system gets it. */
 export function keyText(key: Json): string {
   return typeof key === 'string' ? key : JSON.stringify(key);
 }
@@ -43,22 +43,23 @@ export function showKey(key: Json): string {
 
 function showItems(items: readonly Json[]): string {
   const list = (part: readonly Json[]): string => part.map((item) => JSON.stringify(item)).join(',');
-  const left = items.length - LIST_ENDS.first - LIST_ENDS.last;
-  if (left <= 1) return list(items);
-  return `${list(items.slice(0, LIST_ENDS.first))}, … ${left} more …, ${list(items.slice(-LIST_ENDS.last))}`;
+  const omitted = items.length - LIST_ENDS.first - LIST_ENDS.last;
+  if (omitted <= 1) return list(items);
+  return `${list(items.slice(0, LIST_ENDS.first))}, … ${omitted} more …, ${list(items.slice(-LIST_ENDS.last))}`;
 }
 
 function withoutMiddle(text: string, { first, last }: { first: number; last: number }): string {
-  const left = text.length - first - last;
-  if (left <= 20) return text;
-  return `${text.slice(0, first)} … ${left} characters … ${text.slice(-last)}`;
+  const omitted = text.length - first - last;
+  if (omitted <= 20) return text;
+  return `${text.slice(0, first)} … ${omitted} characters … ${text.slice(-last)}`;
 }
 
 /** `write 5`, `read → 3`, or `add 1 → ?` if the result is unknown. */
 export function operationWords(f: string, argument: Json, result: Json | undefined): string {
-  const asked = argument === null ? f : `${f} ${show(argument)}`;
-  if (result === undefined) return `${asked} → ?`;
-  return result === null || canonical(result) === canonical(argument) ? asked : `${asked} → ${show(result)}`;
+  const call = argument === null ? f : `${f} ${show(argument)}`;
+  if (result === undefined) return `${call} → ?`;
+  const addsNothing = result === null || canonical(result) === canonical(argument);
+  return addsNothing ? call : `${call} → ${show(result)}`;
 }
 
 /** Like `operationWords`, for a call. An empty read is `read → nil`, because the nil may be what is wrong. */
@@ -69,15 +70,14 @@ export function callWords({ invoke: { f, value }, completion }: Call): string {
   return operationWords(f, value, completion.value);
 }
 
-/** Reads the node that its argument names, whichever node its client is connected to. */
+/** This operation reads the node that its argument names, whichever node its client is connected to. */
 export const FINAL_READ = 'final-read';
 
 /** The node that answered, or else the node that was asked. Undefined if the history names no nodes. */
 export function nodeOf({ invoke, completion }: Call): string | undefined {
   const node = completion?.node ?? invoke.node;
-  return node !== undefined && invoke.f === FINAL_READ && typeof invoke.value === 'string'
-    ? invoke.value
-    : node;
+  if (node === undefined) return undefined;
+  return invoke.f === FINAL_READ && typeof invoke.value === 'string' ? invoke.value : node;
 }
 
 /** The call as the subject of a sentence: `Read on n5`, or `Read by process 3` if the history names no nodes. */

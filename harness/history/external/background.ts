@@ -23,8 +23,8 @@ export const UNCAUGHT_KIND = 'uncaught error';
 /** A program has exited on its own, and no supervisor restarts it. */
 export const EXITED = 'exited';
 /**
- * The supervisor has restarted a node. An entry after a crash that fails the run, and otherwise an event in the node's
- * log, whose `message` says why it had exited.
+ * The supervisor has restarted a node. After a crash that fails the run, this is a history entry. After any other
+ * exit, it is an event in the node's log, whose `message` says why the node exited.
  */
 export const RESTARTED = 'restarted';
 /** An instance has a new process, whatever ended the old one. Only the histories of devices have this entry. */
@@ -75,7 +75,7 @@ export type Drained = {
 /** For each service by name, whether an instance has connected to it through its proxy. */
 export type ServiceUse = Readonly<Record<string, boolean>>;
 
-/** Checks of one invariant that had the same result, and the reason for the first. */
+/** The number of an invariant's checks that had the same result, and the reason that the first of them gave. */
 export type SomeChecks = { readonly count: number; readonly why: string };
 
 export type InvariantOutcome = {
@@ -90,11 +90,11 @@ export type InvariantOutcome = {
   readonly error?: string;
   /** The checks for which a database was unreachable. */
   readonly skipped?: SomeChecks;
-  /** The checks in which it did not hold at first, and then held. */
+  /** The checks in which the invariant seemed violated at first, but held when it was read again. */
   readonly refuted?: SomeChecks;
   /** Why a check neither held nor proved a violation. */
   readonly unclear?: string;
-  /** Its function returned nothing, and shows no assertion. */
+  /** Present if the invariant's function returned nothing and seems to contain no assertion. */
   readonly isSilent?: true;
   /** The tables that it reads and that never had a row. */
   readonly emptyTables?: readonly string[];
@@ -105,13 +105,13 @@ export type InvariantReads = Readonly<
   Record<string, { readonly wire: string; readonly tables?: readonly string[] | undefined }>
 >;
 
-/** It is kept beside the history. */
+/** Stored beside the history, so that a report can find the statements that wrote the invariant's data. */
 export interface ViolatedInvariant {
   readonly name: string;
   readonly reads: InvariantReads;
 }
 
-/** How the explanation of a violation ends, unless the run's statements tell better. */
+/** The last sentence of a violation's explanation, unless the run's statements identify the operations. */
 export const SUSPECTS_ARE_GUESSED =
   'The operations shown are a guess: they ran after it last held, and resemble the violation most.';
 
@@ -137,7 +137,6 @@ export function isNemesisAction({ process, f }: Operation): boolean {
   return process === 'nemesis' && !OBSERVATIONS.includes(f);
 }
 
-/** The note of every simulated application with a database. */
 export const NO_INNER_RACES = 'Races inside a statement were not tested: use --runtime process.';
 
 /** These faults only slow an instance down. */

@@ -28,5 +28,6 @@ export function explainByCrashes(history: History): (completion: Operation) => b
     return { node, from: time - REPORT_DELAY_NS, to: next?.invoke.time ?? Infinity };
   });
   return ({ type, node, time }) =>
-    type !== 'ok' && outages.some((one) => one.node === node && one.from <= time && time <= one.to);
+    type !== 'ok' &&
+    outages.some((outage) => outage.node === node && outage.from <= time && time <= outage.to);
 }

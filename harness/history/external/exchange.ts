@@ -54,7 +54,7 @@ export function hasResponse({ status, traffic }: Exchange): boolean {
   return status !== undefined || (traffic?.received ?? 0) > 0;
 }
 
-/** Whether the request may have changed data, for all that its method says. */
+/** Whether the request may have changed data, judging only by its method. */
 export function mayHaveWritten({ method = '', isSent }: Exchange): boolean {
   return isSent && !SAFE_METHODS.includes(method);
 }
@@ -63,7 +63,7 @@ export function hasServerError({ status = 0 }: Exchange): boolean {
   return status >= 500;
 }
 
-/** The exchanges without those that only sent the client on to the next. After a POST, 302 and 303 mean success. */
+/** Removes the redirects, except a final one. After a write, 302 and 303 mean success, so they are kept. */
 export function withoutRedirects(exchanges: readonly Exchange[]): readonly Exchange[] {
   if (exchanges.length < 2) return exchanges;
   const isRedirect = (exchange: Exchange): boolean =>
@@ -71,7 +71,7 @@ export function withoutRedirects(exchanges: readonly Exchange[]): readonly Excha
   return exchanges.filter((exchange) => exchange === exchanges.at(-1) || !isRedirect(exchange));
 }
 
-/** Whether a result has data of the system in it. Without a response, such a result comes from a cache. */
+/** Whether a result contains data from the system, and is not just empty, `true` or a copy of the argument. */
 export function hasData(result: Json, argument: Json): boolean {
   return !isBlank(result) && result !== true && !equal(result, argument);
 }
@@ -81,13 +81,12 @@ export function isBlank(result: Json): boolean {
   return typeof result === 'object' && result !== null ? Object.keys(result).length === 0 : !result;
 }
 
-/** @param kept in the order of their operations */
+/** @param stored sorted by operation */
 export function findExchanges(
-  kept: readonly OperationExchanges[] | undefined,
+  stored: readonly OperationExchanges[] = [],
   operation: number,
 ): OperationExchanges | undefined {
-  const all = kept ?? [];
-  const found = all.at(firstIndexWhere(0, all.length, (place) => all[place].operation >= operation));
+  const found = stored.at(firstIndexWhere(0, stored.length, (at) => stored[at].operation >= operation));
   return found?.operation === operation ? found : undefined;
 }
 
@@ -95,9 +94,8 @@ export function findExchanges(
 export function findResponder(exchanges: readonly Exchange[]): string | undefined {
   const answered = withoutRedirects(exchanges).filter(hasResponse);
   const last = answered.at(-1);
-  return last?.traffic === undefined || answered.every(({ node }) => node === last.node)
-    ? last?.node
-    : undefined;
+  const isOrderKnown = last?.traffic === undefined;
+  return isOrderKnown || answered.every(({ node }) => node === last.node) ? last?.node : undefined;
 }
 
 /** The request without its numbers, which are keys and values. Empty for a protocol other than HTTP. */

@@ -3,7 +3,7 @@
  * history, and would blame the system for what follows.
  *
  * Such an outcome may be harmless: a poll may return nothing after a timeout, and a read that timed out may count as
- * refused. So an experiment decides. A failed check is repeated with those outcomes as unknown, which is always true.
+ * refused. So an experiment decides. A failed check is repeated with those outcomes as unknown, which is always safe.
  * If the check then passes, the client has caused the violation. For a driver's retries, the repeated check gets one
  * more call with an unknown outcome for each of them.
  */
@@ -13,10 +13,8 @@ import { errorText } from '../errors.ts';
 import { type Call, type History, type Operation, callsAt, isClient } from '../operation.ts';
 import { problemSentence } from '../problem-kind.ts';
 
-/** The kind of each problem that is a bug in the target's client. */
 const CLIENT_BUG_KIND = 'client bug';
 
-/** The history in which the misreported operations have unknown outcomes. */
 export function withUnknownOutcomes(history: History, misreports: readonly Misreport[]): History {
   const invocations = new Set(misreports.flatMap(({ operations }) => operations));
   const open = new Map<Operation['process'], Operation>();
@@ -59,8 +57,8 @@ export function findNamedMisreport(
   const indices = problems.flatMap(({ operations = [], culprit }) => operations.concat(culprit ?? []));
   const calls = callsAt(indices, history);
   for (const misreport of misreports) {
-    const own = new Set(misreport.operations);
-    const call = calls.find(({ invoke }) => own.has(invoke.index));
+    const misreported = new Set(misreport.operations);
+    const call = calls.find(({ invoke }) => misreported.has(invoke.index));
     if (call !== undefined) return { misreport, call };
   }
   return undefined;

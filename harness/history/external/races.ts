@@ -49,7 +49,7 @@ export interface RequestOutcome {
 }
 
 export interface RaceStatement {
-  /** The position of its request among those of the trial. Releases have none for a worker's statement. */
+  /** The position of its request among those of the trial. Older results lack it for a worker's statement. */
   readonly by?: number;
   /** Whether it belongs to a job of that request. */
   readonly isJob?: boolean;
@@ -57,20 +57,23 @@ export interface RaceStatement {
   readonly service: string;
   /** Shortened, and without passwords. */
   readonly text: string;
-  /** Absent in the results of releases. */
+  /** Absent in the results of older versions. */
   readonly kind?: StatementKind;
   /** The reply in a few words: `UPDATE 1`, `error: deadlock detected`. */
   readonly outcome: string;
   /**
-   * `held`: it was held while the other request ran, and stands where it was let go. `held inside`: it had written
-   * before the other request ran, and committed afterwards. `waited`: it waited for a lock. `broken`: its connection
-   * was broken before it arrived. `reply lost`: its connection was broken afterwards. `killed`: its process was killed
-   * before it arrived. `left open`: it began a transaction that its request never ended.
+   * - `held`: it was held while the other request ran. It is listed at the position where it was released.
+   * - `held inside`: it wrote before the other request ran, and committed afterwards.
+   * - `waited`: it waited for a lock.
+   * - `broken`: its connection was broken before it reached the service.
+   * - `reply lost`: its connection was broken after it had reached the service.
+   * - `killed`: its process was killed before it reached the service.
+   * - `left open`: it began a transaction that its request never ended.
    */
   readonly event?: 'held' | 'held inside' | 'waited' | 'broken' | 'reply lost' | 'killed' | 'left open';
   /** Whether it has read the outdated data on which its request has acted. It may be a write with a subquery. */
   readonly isStale?: boolean;
-  /** The user's line that sent it. Only a Node application tells. */
+  /** The user's line that sent it. Known only for a Node application. */
   readonly place?: CodePlace;
 }
 
@@ -129,7 +132,7 @@ export interface RaceFinding extends Anomaly {
   readonly test?: TestName;
   /** All pairs, or single requests, that have shown it. */
   readonly pairs: readonly (readonly string[])[];
-  /** Present if it only follows from that other finding. Reports show it there, but it needs an excuse of its own. */
+  /** The finding that causes this one, if any. Reports group the two, but each must be listed as a known failure. */
   readonly cause?: Pick<Anomaly, 'kind' | 'origin'>;
 }
 
@@ -162,16 +165,15 @@ export interface RaceReport {
   readonly pairs: readonly PairResult[];
   /** The trials in which a connection was broken. */
   readonly breaks: number;
-  /** Those with a lost reply, with a killed process, and with a request beside its own jobs. Absent in releases. */
+  /** The trials with a lost reply, a killed process, or a request that races its jobs. Absent in older results. */
   readonly lostReplies?: number;
   readonly kills?: number;
   readonly jobSchedules?: number;
-  /** In the order in which they were found. */
   readonly findings: readonly RaceFinding[];
   readonly doubts: readonly UnknownReason[];
   /** The columns that differ between equal serial runs, as `table.column`. */
   readonly noise: readonly string[];
-  /** Absent in releases. */
+  /** Absent in older results. */
   readonly excused?: readonly RaceExcuse[];
   /** The target's `ignore`. */
   readonly ignored?: readonly string[];
@@ -179,11 +181,11 @@ export interface RaceReport {
   readonly reached?: readonly string[];
   /** Inside tests: the routes that write the same table, and were never raced with each other. */
   readonly unpaired?: readonly { readonly requests: readonly [string, string]; readonly table: string }[];
-  /** What limits a pass without changing it. */
+  /** Remarks on what the search could not test. They do not change the verdict. */
   readonly notes: readonly string[];
 }
 
-/** It has the settings that bear on the verdict, because a checker sees no plan. */
+/** The value of the history entry. It includes the settings that affect the verdict, because checkers get no plan. */
 export type RaceEntry = RaceReport & Pick<RaceSettings, 'only' | 'part' | 'strict'>;
 
 export function findRaceEntry(history: History): RaceEntry | undefined {
@@ -205,7 +207,7 @@ export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findin
     fails: strict || rest.severity === 'failure',
   }));
   const rank = ({ severity }: Race): number => Number(severity === 'warning');
-  // Data that no request reads matters least.
+  // Among causes of equal severity, those whose data no request reads come last.
   const rankCause = ([cause]: Race[]): number => 2 * rank(cause) + Number(cause.ignore !== undefined);
   return groupByCause(races, rank).sort((a, b) => rankCause(a) - rankCause(b));
 }
@@ -215,19 +217,19 @@ export function listFailingRaces(history: History): KeptFinding[] | undefined {
   const entry = findRaceEntry(history);
   if (entry === undefined) return undefined;
   const failing = groupRaces(entry).flatMap((group) =>
-    group
-      .filter(({ fails }) => fails)
-      .map(({ key, requests, pairs, table = group[0].table }) => ({
-        key,
-        // A recorded request that has failed alone may need the starting state of its pair.
-        requests: pairs.some(({ length }) => length === requests.length)
-          ? requests
-          : (pairs.at(0) ?? requests),
-        // A table that only the race writes, such as one of refunds, stays untouched once the bug is fixed.
-        tables: entry.reached?.filter((reached) => reached === table) ?? (table === undefined ? [] : [table]),
-      })),
+    group.filter(({ fails }) => fails).map((race) => toKeptFinding(race, group[0], entry)),
   );
   return failing.length === 0 ? undefined : failing;
+}
+
+function toKeptFinding(race: Race, cause: Race, { reached }: RaceEntry): KeptFinding {
+  const { key, requests, pairs, table = cause.table } = race;
+  // A recorded request that has failed alone may need the starting state of its pair.
+  const canReplayAsShown = pairs.some(({ length }) => length === requests.length);
+  // A replay must change these tables to pass. So they exclude a table that only the race writes, such as one of
+  // refunds, which stays untouched once the bug is fixed.
+  const tables = reached?.filter((name) => name === table) ?? (table === undefined ? [] : [table]);
+  return { key, requests: canReplayAsShown ? requests : (pairs.at(0) ?? requests), tables };
 }
 
 function toKey({ kind, origin }: Pick<Anomaly, 'kind' | 'origin'>): FindingKey {

@@ -17,7 +17,7 @@ import type { History } from '../operation.ts';
 /** The kinds beside tests. Each name is also that of a command, a checker, and a report's entry in the history. */
 export const SEARCH_NAMES = [RACES] as const;
 
-/** The fields by which a plan or a scenario tells its kind. */
+/** The fields of a plan or a scenario that identify the kind of its run. */
 export interface RunKindSettings {
   /** Present if the run is a search for races, which has no clients and no faults. */
   readonly races?: RaceSettings;
@@ -25,7 +25,7 @@ export interface RunKindSettings {
   readonly recordedIn?: string;
 }
 
-/** The fields by which journals, verdicts of suites and lists of runs tell it. */
+/** The fields that identify the kind of a run in journals, in verdicts of suites and in lists of runs. */
 export interface RunKindMark {
   /** Present if a search for races found the failure. `seed` then names the search's shard, such as `2/3`. */
   readonly isRaces?: true;
@@ -36,7 +36,7 @@ export interface RunTraits {
   readonly mark: RunKindMark;
   /** Whether clients run a workload under faults that a seed picks. Only such a run has claims, and can be shrunk. */
   readonly hasClients: boolean;
-  /** Whether a run tries every case of its part. A repetition then ends alike, and no other run can stand in for it. */
+  /** Whether a run tries all cases that it was given. Its result then repeats, and no other run covers those cases. */
   readonly isExhaustive: boolean;
   /** Present if the run is a search that reports its own findings. Each of them is a failure by itself. */
   readonly search?: {

@@ -2,8 +2,8 @@
  * A first start that failed, although the system can start. Such a run ends before its first operation, and this entry
  * is its whole history.
  *
- * A search also disturbs some starts. The nemesis begins with the clients, so that is a field of the plan and not a
- * fault, and no pass can rest on it.
+ * A search also injects trouble into some starts. The nemesis is not yet running then, so the trouble is a field of the
+ * plan, and does not count as a fault that the system has survived.
  */
 import { z } from 'zod';
 import { type Uncaught, backgroundEntries } from './background.ts';
@@ -25,7 +25,6 @@ export const startTroubleShape = z.strictObject({
   breaks: z.enum(['reply', 'transaction', 'commit']).exactOptional(),
 });
 
-/** One phrase for each part of the trouble. */
 export function describeStartTrouble({ delayMs, breaks }: StartTrouble = {}): string[] {
   return [
     ...(delayMs === undefined ? [] : [`statements delayed by up to ${delayMs} ms`]),

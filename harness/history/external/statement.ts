@@ -1,4 +1,9 @@
-/** What a statement is for. One that both reads and writes is a write. */
+/**
+ * The statements that an application sends to its databases, as a run records them. The folder of each database parses
+ * its protocol into these types, so that no other code has to parse SQL or replies (databases/README.md).
+ */
+
+/** A statement that both reads and writes is a `write`. */
 export type StatementKind = 'read' | 'write' | 'begin' | 'commit' | 'rollback' | 'other';
 /** `lock` is a read that keeps others from writing. `request` is an HTTP request that changes something. */
 export type Action = 'read' | 'lock' | 'insert' | 'update' | 'delete' | 'request';
@@ -7,7 +12,7 @@ export type TableUse = readonly [action: Action, name: string, schema?: string];
 /** Values by the name of their column, in lower case. Those of an unknown column are under the empty name. */
 export type Columns = Readonly<Record<string, readonly string[]>>;
 
-/** What a statement says. The proxy reads it once, before it shortens the text. What is empty is left out. */
+/** The parsed form of a statement. The proxy parses it before it shortens the text. Empty fields are left out. */
 export interface Reading {
   readonly kind: StatementKind;
   /** The last `begin`, `commit` or `rollback` in a text that also reads or writes. */
@@ -23,11 +28,11 @@ export interface Reading {
   readonly sets?: Columns;
 }
 
-/** What became of a statement. Its database's folder tells (databases), so that nothing else reads words. */
+/** The result of a statement. */
 export interface Reply {
   /** `skipped`: an earlier statement of its batch has failed. `missing`: it has arrived, and got no reply. */
   readonly status: 'pending' | 'ok' | 'error' | 'rolled back' | 'skipped' | 'missing' | 'unsent';
-  /** Returned or changed. Redis has a row for each value but nil and 0. Absent if the reply does not tell. */
+  /** The rows returned or changed. Redis has a row for each value but nil and 0. Absent if the reply does not tell. */
   readonly rows?: number | undefined;
   /** Whether it is a write that has changed nothing, such as an UPDATE of no row or a SETNX that has lost. */
   readonly isNoOp?: boolean | undefined;
@@ -39,11 +44,11 @@ export interface Reply {
   readonly errorCode?: string;
 }
 
-/** What the form of a statement tells a search for races, whatever its values are. What is false is left out. */
+/** What a search for races needs to know about a statement, whatever its values are. */
 export interface Traits {
   /** The statement without its values. Empty if it runs nothing. */
   readonly template: string;
-  /** The same for each repetition of a poll, if that is not the template. That of a plain command lacks its key. */
+  /** Identifies the repetitions of a poll, such as a Redis command without its key. Default: the template. */
   readonly pollName?: string | undefined;
   /** `lock` is the lock of a whole table. */
   readonly verb?: 'insert' | 'update' | 'delete' | 'lock' | 'script' | undefined;
@@ -53,7 +58,7 @@ export interface Traits {
   readonly takesWork?: boolean;
   /** Whether it looks for work whose lease has ended. */
   readonly reclaimsWork?: boolean;
-  /** Present if the server keeps it until there is work: for how long at most. */
+  /** Present for a blocking command: the longest time for which the server waits for work. */
   readonly blocksMs?: number | undefined;
   /** Whether it counts or adds up rows. */
   readonly aggregates?: boolean;
@@ -73,17 +78,17 @@ export interface Traits {
 export interface Statement {
   /** When it reached the database, in milliseconds since the epoch. */
   readonly atMs: number;
-  /** The instance. */
+  /** The instance that sent it. */
   readonly from: string;
   /** Tells the connections to one database apart. */
   readonly connection: number;
   /** Shortened, and without passwords. */
   readonly text: string;
-  /** A log may leave it to the text, so ask `findReading` (databases/statements/decode.ts). */
+  /** Absent if it can be derived from `text`. Use `findReading` (databases/statements/decode.ts) to get it. */
   readonly reading?: Reading | undefined;
   /** The database's reply in a few words, for people. */
   readonly outcome: string;
-  /** A log may leave it to the words, so ask `findReply`. */
+  /** Absent if it can be derived from `outcome`. Use `findReply` to get it. */
   readonly reply?: Reply | undefined;
   /** Whether it continues a transaction that an earlier statement began. */
   readonly continues: boolean;
@@ -98,7 +103,7 @@ export interface Statement {
     readonly column: number;
     readonly function?: string;
   };
-  /** Present if the trace shows that the driver had sent it before, for the same call: the connection of that copy. */
+  /** Present if this is a driver's retry of a statement: the `connection` on which it was first sent. */
   readonly copyOf?: number;
 }
 
@@ -110,9 +115,9 @@ export const STATEMENTS_FILE = 'statements.jsonl';
 const DELAYED = 'delayed by ';
 
 export const describeDelay = (ms: number): string => `${DELAYED}${Math.round(ms)} ms`;
-/** Whether these words are those of an HTTP request that changes something. For formats that have only the words. */
+/** Whether the text is an HTTP request that changes something. For stored statements without a `reading`. */
 export const isHttpWrite = ({ text }: Pick<Statement, 'text'>): boolean =>
   /^(?:POST|PUT|PATCH|DELETE) \/(?!\*)/.test(text);
-/** Whether a fault has broken the statement's connection, or its reply. The file has only the words. */
+/** Whether a fault has broken the statement's connection, or its reply. Stored statements have only this text. */
 export const wasBroken = ({ fault }: Pick<Statement, 'fault'>): boolean =>
   fault !== '' && !fault.startsWith(DELAYED);

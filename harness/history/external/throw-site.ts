@@ -7,7 +7,7 @@ import type { Uncaught } from './background.ts';
 
 /** The origin of an uncaught error: its message, and the function and file that threw it. */
 export function describeThrow({ message, stack }: Uncaught): string {
-  const frame = framesIn(stack).find((one) => !isOfHarness(one));
+  const frame = framesIn(stack).find((candidate) => !isOfHarness(candidate));
   if (frame === undefined) return messageTemplate(message);
   // V8 calls an anonymous callback after the field that holds it, such as `_onTimeout`, which differs by runtime.
   const name = /^(?:new |\S*\.)?(?!_on)([\w$#]+)(?: \[as .*)?$/.exec(frame.function)?.[1];

@@ -1,4 +1,4 @@
-/** Follows the nemesis's entries (../faults.ts), so that the record of service knows which calls a fault has met. */
+/** Follows the nemesis's requests and outcomes (../faults.ts), to tell which calls overlapped a fault. */
 import { isJsonObject } from '../../base/json.ts';
 import { MILD_FAULTS } from '../external/background.ts';
 import { SKIPPED } from '../faults.ts';
@@ -34,11 +34,12 @@ export class FaultState {
       this.#requestedId = id;
       if (action === 'stop') return;
       this.#active.add(id);
-      if (typeof kind !== 'string' || !MILD_FAULTS.includes(`${family}:${kind}`)) this.#harmful.add(id);
-    } else if (action === 'stop') this.#active.delete(this.#requestedId);
-    else if (typeof value === 'string' && value.startsWith(SKIPPED)) {
-      this.#active.delete(this.#requestedId);
-      this.#harmful.delete(this.#requestedId);
+      const isMild = typeof kind === 'string' && MILD_FAULTS.includes(`${family}:${kind}`);
+      if (!isMild) this.#harmful.add(id);
+      return;
     }
+    const wasSkipped = action === 'start' && typeof value === 'string' && value.startsWith(SKIPPED);
+    if (action === 'stop' || wasSkipped) this.#active.delete(this.#requestedId);
+    if (wasSkipped) this.#harmful.delete(this.#requestedId);
   }
 }

@@ -1,18 +1,18 @@
 /**
- * Learns which refusals are normal for a system, for the record of service (record.ts). A kind of
- * refusal is normal if it has occurred where no fault can explain it. There are two sorts:
+ * Learns which refusals are normal for a system. A kind of refusal is normal if it has occurred without a fault that
+ * could explain it.
  *
- * - A *lasting* refusal, such as "sold out", may go on for ever.
- * - A *passing* refusal, such as "locked" under contention, ends after a few attempts. If a key has given it ever since
- *   a fault, that key is stuck, although each single refusal looks normal.
+ * A permanent refusal, such as "sold out", may go on for ever. A transient one, such as "locked" under contention, ends
+ * after a few attempts. If a key has returned a transient refusal ever since a fault, the key is stuck, although each
+ * single refusal looks normal.
  */
 import { describeErrorKind, isRefused } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import type { Streak, KeyTally } from './tally.ts';
 
-/** A refusal counts as passing when successes on the same key have ended this many series of it. */
+/** A refusal counts as transient when successes on the same key have ended this many series of it. */
 const ENDED_SERIES_MIN = 5;
-/** A series is too long for a passing refusal at `factor` times the longest series that has ended, or else at `min`. */
+/** A series of a transient refusal is too long at `factor` times the longest one that ended, and at least at `min`. */
 const LONG_SERIES = { factor: 10, min: 20 };
 /** A series that a fault has caused may begin with this many normal refusals, by chance. */
 const UNPROVOKED_MAX = 1;
@@ -51,7 +51,10 @@ export class NormalRefusals {
     return isRefused(failure) && this.#kinds.has(kind) && !this.#hasStuckKeys(kind, keys);
   }
 
-  /** One long series that began without a fault shows that the refusal can be lasting too, and excuses all others. */
+  /**
+   * Whether this refusal is transient, and some key has returned it for too long since a fault. If any long series
+   * began without a fault, the refusal can be permanent too, and no key counts as stuck.
+   */
   #hasStuckKeys(kind: string, keys: Iterable<KeyTally>): boolean {
     const ended = this.#endedByKind.get(kind);
     if (ended === undefined || ended.count < ENDED_SERIES_MIN) return false;

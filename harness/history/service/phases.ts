@@ -18,7 +18,7 @@ interface Fault {
 }
 
 /** The faults that divide a run. Those of the progress check and the audit come after the workload. */
-export function listDividingFaults<Own extends Fault>(faults: readonly Own[]): Own[] {
+export function listDividingFaults<Given extends Fault>(faults: readonly Given[]): Given[] {
   return faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
 }
 

@@ -1,5 +1,5 @@
 /**
- * The *record of service* counts successes and failures by operation, node and key (tally.ts). The waits for a failover
+ * The service record counts successes and failures by operation, node and key (tally.ts). The waits for a failover
  * or a recovery, the audit and the verdict all read it to decide whether the system serves. It is computed from the
  * history alone, so `splitbrain check` builds the same record from a stored run.
  */
@@ -27,9 +27,9 @@ import {
   toKeyId,
 } from './tally.ts';
 
-/** Operations that may fail in any workload: their success depends on luck and on the other operations. */
+/** Operations that even a healthy system may refuse in any workload, depending on what other clients did. */
 const MAY_FAIL = ['cas', 'dequeue'];
-/** No stall is this brief. Under contention, all ended streaks together would take more memory than the history. */
+/** Shorter streaks are never stalls. Under contention, keeping them would take more memory than the history. */
 const KEPT_STREAK_NS_MIN = 100 * NANOS_PER_MS;
 
 /** A streak of one activity, or of all operations together, with the time of the success that has ended it. */
@@ -120,12 +120,16 @@ export class ServiceRecord {
     this.answers.add(entry);
     this.faults.add(entry);
     if (this.faults.healedNs !== healedNs) for (const counts of this.nodes.values()) counts.after = 0;
-    // Failures after the first fault say nothing about the nodes' roles.
+    // Roles are decided once, at the first fault, because later failures may come from faults and not from followers.
     if (this.faults.hasHadFault && !hasHadFault)
       for (const activity of this.activities)
         activity.hasRoles = activity.keys.values().some((key) => key.hasNodeThatOnlyFails);
   }
 
+  /**
+   * The tallies count refusals differently. An answer such as "sold out" is a success overall and for the node, but a
+   * failure for the key. A refused `mayFail` operation ends the streaks of its key and node, but not the overall one.
+   */
   #addCall(call: Call): void {
     const { invoke, completion } = call;
     const { node } = completion;
@@ -143,8 +147,9 @@ export class ServiceRecord {
     const isServed = this.isServed(completion);
     for (const tally of onNode) {
       tally.triedNs = completion.time;
-      // A refusal that is not known to be normal may or may not show a problem.
-      if (isServed || isAnswer || !isRefusal(completion)) tally.addAttempt(call, isServed || isAnswer);
+      // A refusal that is not known to be normal says nothing about the node's health.
+      const works = isServed || isAnswer;
+      if (works || !isRefusal(completion)) tally.addAttempt(call, works);
     }
     if (completion.type === 'ok') this.#addAcknowledgement(call, activity, key);
     if (completion.type === 'ok' || isAnswer) this.#addSuccess(call, overall, onNode);

@@ -1,6 +1,6 @@
 /**
- * *Repeats* are the operations that the audit sends outside the history, because checkers would take a repeated write
- * for a duplicate. Reports need them all the same: they are the failed attempts of many outages.
+ * Records the operations that the audit sends outside the history, where checkers would take a repeated write for a
+ * duplicate. Reports still need them, to show the failed attempts of an outage.
  */
 import { type Json, defined } from '../../base/json.ts';
 import { errorText } from '../errors.ts';
@@ -10,7 +10,6 @@ import { type Operation, type ProcessId, isClient } from '../operation.ts';
 const FAILED_KEPT = { first: 200, last: 200 };
 const ERROR_MAX = 200;
 
-/** Times are in nanoseconds since the start of the test. */
 export interface FailedAttempt {
   readonly fromNs: number;
   readonly toNs: number;
@@ -32,14 +31,14 @@ export function toFailedAttempt(
   fromNs: number,
   { time, type, f, key, node, error }: Operation,
 ): FailedAttempt {
-  const words = errorText(error ?? null).slice(0, ERROR_MAX);
+  const message = errorText(error ?? null).slice(0, ERROR_MAX);
   return {
     fromNs,
     toNs: time,
     type: type === 'fail' ? type : 'info',
     f,
     ...defined({ key, node }),
-    error: words,
+    error: message,
   };
 }
 

@@ -1,6 +1,6 @@
 /**
- * *Stalls* are long periods in which clients tried and nothing succeeded, for one operation or for all. A stalled
- * system is not being tested, whatever the faults do to it. The run heals a stall, and the verdict adds the stalls up.
+ * Finds the stalls of one operation, or of all together. Faults test nothing during a stall, so the run heals
+ * them early, and the verdict adds up the stalled time.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { ServiceRecord } from './record.ts';
@@ -45,7 +45,7 @@ function toStall(
   untilNs = streak.latest.completion.time,
 ): Stall[] {
   const activity = tally instanceof Activity ? tally : undefined;
-  const isTelling = activity === undefined || streak.count >= ATTEMPTS_MIN;
+  const hasEnoughAttempts = activity === undefined || streak.count >= ATTEMPTS_MIN;
   const isLong = measureStreakNs(streak) >= minMs * NANOS_PER_MS;
-  return isTelling && isLong ? [{ activity, sinceNs: streak.sinceNs, untilNs }] : [];
+  return hasEnoughAttempts && isLong ? [{ activity, sinceNs: streak.sinceNs, untilNs }] : [];
 }

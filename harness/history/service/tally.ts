@@ -1,5 +1,5 @@
 /**
- * The counts in the record of service (record.ts). An `Activity` is one kind of operation, such as `read`. It has a
+ * The counts in the service record (record.ts). An `Activity` is one kind of operation, such as `read`. It has a
  * `Tally` for each key, and both have a `Tally` for each node. Times are in nanoseconds since the start of the test.
  */
 import { type Json, canonical } from '../../base/json.ts';
@@ -25,7 +25,6 @@ export interface Call {
   readonly isFaultFree: boolean;
 }
 
-/** Failures without a success in between. */
 export interface Streak {
   readonly sinceNs: number;
   count: number;
@@ -38,15 +37,14 @@ export interface Streak {
   /** How many of the failed operations ran while no fault was active. */
   faultFreeCount: number;
   readonly faultFreeByKind: Map<string, number>;
-  /** How many of the failures no fault can explain, because none had begun or ended since the last success. */
+  /** How many failures occurred before any fault had begun or ended since the last success. */
   unprovokedCount: number;
 }
 
-/** The time from the beginning of a streak to its latest failure. */
 export const measureStreakNs = ({ sinceNs, latest }: Streak): number => latest.completion.time - sinceNs;
 
 export class Tally {
-  /** Except on a key, this includes the normal refusals of an application, such as "sold out". */
+  /** Includes answers such as "sold out", except in the tally of a key. */
   successes = 0;
   errors = 0;
   faultFreeFailures = 0;
@@ -97,7 +95,7 @@ export interface Attempt extends Call {
 
 export class NodeTally extends Tally {
   readonly latestAttempts: Attempt[] = [];
-  /** When the latest call began that has shown that the node works. */
+  /** When the latest successful attempt began. */
   workedNs = -Infinity;
   /** When the latest call ended. */
   triedNs = 0;
@@ -164,7 +162,7 @@ export class Activity extends Tally {
   }
 
   /**
-   * Takes a success that ran while no fault was active, before the tallies get it and forget the node's failures.
+   * Takes a success that ran while no fault was active. Call it before `addResponse`, which resets the node's streak.
    *
    * @param periodNs when the last fault ended
    */
