@@ -1,12 +1,12 @@
 /**
- * The contract of a log of changes: what has been written to one service since some moment, and the way back. All
+ * The contract of a log of changes: what has been written to one service since some moment, and its undo. All
  * services look like tables, so that one comparison serves rows, keys of Redis and the calls that a mock has received.
  */
 import type { JsonObject } from '../base/json.ts';
 import type { TableUse } from '../history/external/statement.ts';
 
 /**
- * What the catalogue says about a column. `generated`: its default is a sequence or is random. `reference`: it has a
+ * What the catalog says about a column. `generated`: its default is a sequence or is random. `reference`: it has a
  * foreign key. `amount`: its type has decimals, so it holds no id.
  */
 export type ColumnRoles = Readonly<Partial<Record<string, 'generated' | 'reference' | 'amount'>>>;
@@ -61,11 +61,11 @@ export interface ServiceLog {
   mark(): Promise<number>;
   /** What has been committed since the position. */
   read(since: number): Promise<Change[]>;
-  /** Takes data and sequences back to the position. That and earlier positions stay valid, and later ones do not. */
+  /** Restores the data and the sequences of this position. All later positions become invalid. */
   undo(to: number): Promise<void>;
-  /** Returns a function that brings back the present data and positions after an undo to the position. Call it once. */
+  /** Call it before an undo to `since`. The returned function restores the present data and positions, only once. */
   prepareRedo(since: number): Promise<() => Promise<void>>;
-  /** What keeps an undo from reaching the position, as of the last `mark`: `ran DROP TABLE public.guest`. */
+  /** Describes what prevents an undo to this position, as of the last `mark`: `ran DROP TABLE public.guest`. */
   findBarrier?(position: number): string | undefined;
   /** What the sequences have handed out or skipped since the position, as of the last `read`. */
   listIds?(since: number): IdRange[];
@@ -101,13 +101,13 @@ export interface StoredRow {
   remove(): Promise<boolean>;
 }
 
-/** Of `SqlLog.listRows`. */
+/** The most rows that `SqlLog.listRows` returns. */
 export const LISTED_ROWS_MAX = 100;
 
-/** The log of a database with tables and transactions. A *backend* is the server's id for one connection. */
+/** The log of a database with tables and transactions. */
 export interface SqlLog extends ServiceLog {
   readonly schema: Schema;
-  /** Leaves the databases that the statement names, so that it can drop or copy them. The next `mark` returns. */
+  /** Disconnects from the databases that the statement names, so that it can drop or copy them. `mark` reconnects. */
   release?(statement: string): Promise<void>;
   /** The rows that were written last, the latest first. Of several tables with this name, it takes the newest. */
   listRows(table: string, database: string | undefined): Promise<StoredRow[]>;

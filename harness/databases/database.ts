@@ -20,9 +20,8 @@ export interface DatabaseKind {
   loadDriver?(): Promise<unknown>;
   /** Asks which commands or functions write. The statement proxy cannot see that in their replies. */
   readCatalog?(address: string, timeoutMs: number): Promise<Catalog>;
-  /** For a server that the user has set up: continues a sentence about its restart, if a kill loses its writes. */
+  /** If a server that the user has set up loses writes in a kill, returns the end of a sentence that says so. */
   explainVolatility?(address: string, timeoutMs: number): Promise<string | undefined>;
-  /** For the invariants. */
   createReaders?(): Readers;
   /** For `races`, and for the restores between the runs of a shrinking. */
   openLog?(service: DatabaseAddress, options?: LogOptions): Promise<ServiceLog | SqlLog>;
@@ -36,16 +35,16 @@ export interface ServerKind {
   readonly stopSignal: 'SIGINT' | 'SIGTERM';
   /** Sets up a server in an empty directory. */
   install(program: ServerProgram, site: ServerSite): Installation;
-  /** Takes and returns what the server has sent on one connection in one turn, without what would not repeat. */
+  /** Replaces the parts of the server's output that differ between runs. It gets one connection's bytes of one turn. */
   readonly rewriteOutput?: (bytes: Buffer) => Buffer;
 }
 
 export interface ServerSite {
   /** Where the data directory is to be. */
   readonly directory: string;
-  /** Its name for the programs, which is the same in every run. */
+  /** The path under which the programs see the data directory. It is the same in every run. */
   readonly dataPath: string;
-  /** Changes whenever `run` may give other results. */
+  /** Returns a cache key, which changes whenever `run` may give other results. */
   describe(): unknown;
   /** Runs a program with a fixed clock, process id and randomness. Returns its error, if it fails. */
   run(executable: string, args: readonly string[], data: DataDirectory): string | undefined;

@@ -1,5 +1,4 @@
 /** What a statement does to the data, as far as its reading and the schema tell. */
-import { getOrInsert } from '../base/collections.ts';
 import type { TracedStatement } from '../cluster/application.ts';
 import type { TableUse } from '../history/external/statement.ts';
 import type { Schema } from './change.ts';
@@ -15,7 +14,7 @@ export interface Footprint {
   /** The tables that the statement names. One that it only writes is not among `reads`. */
   readonly reads: readonly string[];
   readonly writes: readonly string[];
-  /** These err towards more: foreign keys, views, triggers and functions count. They may have `ANY`. */
+  /** Upper bounds, which include the effects of foreign keys, views, triggers and functions. They may contain `ANY`. */
   readonly mayRead: readonly string[];
   readonly mayWrite: readonly string[];
   /** Whether it is a write that decides by what it reads, such as `INSERT … SELECT`. */
@@ -35,9 +34,9 @@ export function findFootprint(
 ): Footprint {
   const { database, template, reading } = statement;
   if (schema === undefined || template === '') return findPlainFootprint(statement, protocol);
-  const cache = getOrInsert(caches, schema, (): Cache => new Map());
-  const byTables = getOrInsert(cache, template, () => new Map<string, Footprint>());
-  return getOrInsert(byTables, `${database} ${reading.tables?.join()}`, () =>
+  const cache = caches.getOrInsertComputed(schema, () => new Map());
+  const byTables = cache.getOrInsertComputed(template, () => new Map());
+  return byTables.getOrInsertComputed(`${database} ${reading.tables?.join()}`, () =>
     findSqlFootprint(statement, schema),
   );
 }
@@ -60,24 +59,23 @@ function findSqlFootprint({ reading, database }: Sent, schema: Schema): Footprin
   const isTable = (name: string): boolean => Object.hasOwn(schema.tables, name);
   const isRead = ([action]: TableUse): boolean => action === 'read' || action === 'lock';
   /** The connection's search path is unknown, so a name without a schema may mean any table of that name. */
-  const resolve = (name: string, given?: string): string[] =>
-    schema.names?.flatMap((place) =>
-      place.name === name &&
-      (place.database ?? database) === database &&
-      (given ?? place.schema) === place.schema
-        ? place.table
-        : [],
-    ) ?? [name].filter(isTable);
+  const resolve = (name: string, schemaName?: string): string[] => {
+    if (schema.names === undefined) return isTable(name) ? [name] : [];
+    return schema.names
+      .filter((place) => place.name === name && (place.database === undefined || place.database === database))
+      .filter((place) => schemaName === undefined || place.schema === schemaName)
+      .map((place) => place.table);
+  };
   const listPossible = (uses: readonly TableUse[], others: readonly string[]): string[] =>
     unique([
-      ...uses.flatMap(([, name, given]) => resolve(name, given)),
+      ...uses.flatMap(([, name, schemaName]) => resolve(name, schemaName)),
       ...others.flatMap((name) => resolve(name)),
     ]);
   const listLikely = (uses: readonly TableUse[]): string[] =>
     unique(
-      uses.flatMap(([, name, given]) => {
-        const likely = resolve(name, given ?? 'public');
-        return likely.length > 0 ? likely : resolve(name, given);
+      uses.flatMap(([, name, schemaName]) => {
+        const likely = resolve(name, schemaName ?? 'public');
+        return likely.length > 0 ? likely : resolve(name, schemaName);
       }),
     );
   const changes = tables.filter((use) => !isRead(use));
@@ -87,24 +85,28 @@ function findSqlFootprint({ reading, database }: Sent, schema: Schema): Footprin
     writes: listLikely(changes),
     isConditional: changes.length > 0 && tables.length > 1,
   };
-  // A target that is not a table is a view, or temporary.
+  // These statements run code on the server, or write to a view or a temporary table, so they may change any table.
   const isOpaque =
     (isPartial && kind !== 'read') ||
     schema.functions.some((name) => calls.includes(name.toLowerCase())) ||
     targets.some((name) => !isTable(name) || schema.triggered.includes(name));
   if (isOpaque) return { ...named, kind: 'write', mayRead: [ANY], mayWrite: [ANY] };
-  const isUnclear = isPartial || tables.some(([, name]) => schema.views.includes(name));
+  const mayReadAny = isPartial || tables.some(([, name]) => schema.views.includes(name));
   const parents = targets.flatMap((name) => schema.tables[name]);
   // A deletion also affects the rows that another request is about to add.
   const deleted = changes.flatMap(([action, name]) => (action === 'delete' ? name : []));
   const children = Object.keys(schema.tables).filter((name) =>
     schema.tables[name].some((parent) => deleted.includes(parent)),
   );
-  const isOther = named.reads.length === 0 && !isUnclear;
+  const findKind = (): Footprint['kind'] => {
+    if (changes.length > 0) return 'write';
+    if (kind === 'commit') return 'commit';
+    return named.reads.length > 0 || mayReadAny ? 'read' : 'other';
+  };
   return {
     ...named,
-    kind: changes.length > 0 ? 'write' : kind === 'commit' ? kind : isOther ? 'other' : 'read',
-    mayRead: isUnclear ? [ANY] : listPossible(tables, parents),
+    kind: findKind(),
+    mayRead: mayReadAny ? [ANY] : listPossible(tables, parents),
     mayWrite: listPossible(changes, children),
   };
 }

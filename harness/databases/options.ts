@@ -26,9 +26,10 @@ export interface DatabaseOptions {
   readonly settings?: Readonly<Record<string, string | number>>;
 }
 
-const NO_VERSION = "expected a version, such as 16 or '7.2'";
+const UNKNOWN_VERSION = '?';
+const INVALID_VERSION = "expected a version, such as 16 or '7.2'";
 export const OPTIONS = {
-  version: z.union([z.string().regex(/^\d+(\.\d+)*$/, NO_VERSION), z.number()], NO_VERSION),
+  version: z.union([z.string().regex(/^\d+(\.\d+)*$/, INVALID_VERSION), z.number()], INVALID_VERSION),
   image: IMAGE,
   settings: z.record(z.string(), z.union([z.string(), z.number()], 'expected a string or a number')),
 };
@@ -45,19 +46,19 @@ export function mayHaveEntrypoint({ version, image }: DatabaseOptions): boolean 
 }
 
 /**
- * The first program on PATH, or in the further directories, that has the version. Throws a UsageError if none has.
+ * The first program on PATH, or in the extra directories, that has the version. Throws a UsageError if none has.
  *
  * @param debianPackage undefined if no package can have the version
  */
 export function findExecutable(
   program: string,
   debianPackage: string | undefined,
-  further: readonly string[],
+  extraDirectories: readonly string[],
   options: DatabaseOptions,
 ): string {
   const { version, image } = options;
   if (image !== undefined) throw new UsageError(`${program} has an image, so it runs only in a container`);
-  const files = listFiles(program, further);
+  const files = listFiles(program, extraDirectories);
   const readVersion = (file: string): string => inspectServer(file, program).version;
   const found = files.find(
     (file) => version === undefined || `${readVersion(file)}.`.startsWith(`${version}.`),
@@ -79,14 +80,18 @@ export interface InstalledServer {
  *
  * @param product what the program is, unless it says that it is a fork
  */
-export function listServers(product: string, program: string, further: readonly string[]): InstalledServer[] {
-  return listFiles(program, further)
+export function listServers(
+  product: string,
+  program: string,
+  extraDirectories: readonly string[],
+): InstalledServer[] {
+  return listFiles(program, extraDirectories)
     .map((file) => inspectServer(file, product))
-    .filter(({ version }) => version !== '?');
+    .filter(({ version }) => version !== UNKNOWN_VERSION);
 }
 
-function listFiles(program: string, further: readonly string[]): string[] {
-  const directories = [...(process.env['PATH'] ?? '').split(delimiter), ...further];
+function listFiles(program: string, extraDirectories: readonly string[]): string[] {
+  const directories = [...(process.env['PATH'] ?? '').split(delimiter), ...extraDirectories];
   return [...new Set(directories.flatMap((directory) => findOnPath(program, directory) ?? []))];
 }
 
@@ -95,7 +100,7 @@ function inspectServer(file: string, product: string): InstalledServer {
   const output = String(spawnSync(file, ['--version']).stdout).replace(/^\/.*?(?= {2}Ver )/, '');
   return {
     product: /MariaDB|Valkey/.exec(output)?.[0] ?? product,
-    version: /\d+\.[\d.]*\d/.exec(output)?.[0] ?? '?',
+    version: /\d+\.[\d.]*\d/.exec(output)?.[0] ?? UNKNOWN_VERSION,
   };
 }
 

@@ -9,13 +9,13 @@ import type { Redirection } from './redirection.ts';
 
 export interface WireProtocol {
   readonly isSql: boolean;
-  /** That of the changes in its log. */
+  /** The kind of the changes in this database's log. */
   readonly dataKind: Change['kind'];
-  /** Whether traces call the bytes before the first statement a login. */
+  /** Whether a trace labels the bytes before the first statement as a login. */
   readonly showsLogin?: boolean;
-  /** For one connection. */
+  /** Creates the parser for one connection. */
   createFraming(getEffects?: GetEffects): Framing;
-  /** Takes what the framing has said of a statement. */
+  /** Takes the `text` and the `source` that the framing has returned for a statement. */
   readTraits(text: string, source: string | undefined): Traits;
   /** Gives a name in a reading as `Change.table` has it. A database whose log has a schema needs none. */
   nameTable?(name: string, database: string | undefined): string;

@@ -12,14 +12,14 @@ export interface ReaderOptions {
   readonly address: string;
   readonly wantsDigest: boolean;
   readonly timeoutMs: number;
-  /** The reader connects on first use, and lets go when this resolves. */
+  /** The reader connects on first use, and releases the connection when this resolves. */
   readonly done: Promise<unknown>;
 }
 
 export interface Reader {
-  /** Of what it has read. */
+  /** Checksums of the data that it has read, which show whether that data changes between looks. */
   readonly digests: readonly string[];
-  /** How many different moments the reads show. */
+  /** The number of snapshots that the reads came from. With more than one, they may be inconsistent. */
   readonly moments: number;
   /** The tables or keys that it has read. Undefined if that may be any. */
   readonly tables: readonly string[] | undefined;
@@ -51,6 +51,7 @@ export type Open<Client> = (
   work: (client: Client) => Promise<unknown>,
 ) => Promise<unknown>;
 
+/** Resolves to a client that stays open until `done` resolves. */
 export function connect<Client>(
   open: Open<Client>,
   { address, timeoutMs, done }: ReaderOptions,

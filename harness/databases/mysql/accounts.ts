@@ -9,7 +9,7 @@ export const MYSQL_ACCOUNTS: AccountDialect = {
   databaseKeywords: ['database', 'schema'],
   setsPassword: /\b(?:IDENTIFIED\s+(?:BY|WITH|VIA)|SET\s+PASSWORD\s+FOR)\b/i,
   role: {
-    // The login arrives without its password, so an account of the project loses that.
+    // logins.ts removes the password from each login, so an existing account must lose its password too.
     create: (address, name) =>
       withMysql(address, ACCOUNT_TIMEOUT_MS, async (client) => {
         const query = "SELECT host AS host FROM mysql.user WHERE user = ? AND '127.0.0.1' LIKE host";

@@ -21,7 +21,7 @@ export const SYSTEM_SCHEMAS = `('mysql', 'sys', 'information_schema', 'performan
 /** MySQL would otherwise report the state of a table as it was up to a day ago. MariaDB skips this comment. */
 export const FRESH_STATISTICS = 'SET autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */';
 
-/** What is used of the driver. Its own types would make every user's compiler look for it. */
+/** The part of the driver that splitbrain uses. Importing its types would make every user's compiler require it. */
 export interface MysqlClient {
   query(sql: string, values?: unknown[]): Promise<[result: unknown, columns: unknown]>;
   end(): Promise<void>;
@@ -68,12 +68,12 @@ export function dial(address: string): Socket {
   return connect({ ...hostAndPort(address), noDelay: true }).on('error', () => undefined);
 }
 
-/** @param options further ones of the driver */
+/** @param options further options for the driver */
 export async function logIn(stream: Socket, address: string, options?: object): Promise<MysqlClient> {
   const { user = 'root', password, rootPassword } = CREDENTIALS.get(address) ?? {};
   const login = rootPassword === undefined ? { user, password } : { user: 'root', password: rootPassword };
-  const own = { stream, ...login, supportBigNumbers: true, connectTimeout: 0 };
-  const client = await loadMysqlDriver().createConnection({ ...own, ...options });
+  const defaults = { stream, ...login, supportBigNumbers: true, connectTimeout: 0 };
+  const client = await loadMysqlDriver().createConnection({ ...defaults, ...options });
   client.on('error', () => undefined);
   return client;
 }

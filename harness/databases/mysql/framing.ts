@@ -34,9 +34,9 @@ import { MysqlWrites, countsRows, isProcedural } from './writes.ts';
 const HEAD = { ok: 0x00, upload: 0xfb, end: 0xfe, error: 0xff };
 const STATUS = { inTransaction: 0x01, moreResults: 0x08, cursor: 0x40 };
 /** MariaDB reports the progress of a statement as errors with this code. */
-const PROGRESS = 0xff_ff;
+const PROGRESS_REPORT = 0xff_ff;
 /** A deadlock, and a row that has changed since the snapshot. Other errors undo only their statement. */
-const ROLLED_BACK = [1213, 1020];
+const ROLLBACK_ERRORS = [1213, 1020];
 /** Inside a transaction, these do what COMMIT does. */
 const IMPLICIT_COMMIT =
   /^(?:unlock tables?|set (?:session |@@(?:session\.)?)?autocommit ?= ?(?:1|on|true)) ?;?$/i;
@@ -52,18 +52,19 @@ const VALUES_MAX = 4;
 const SMALL_NUMBER = /^(?:-?\d{1,5}(?:\.\d+)?|null)$/;
 const NO_SQL: Part = { verb: '', kind: 'read', functions: [] };
 
-type Reading<T> = Generator<void, T, Packet>;
+/** A parser of one response. Each `yield` evaluates to the server's next packet. */
+type PacketParser<T> = Generator<void, T, Packet>;
 
 interface Result {
   readonly status: number;
-  /** Changed or returned. */
+  /** The number of rows that were changed or returned. */
   readonly rows: number;
   /** Present for a result set: the beginning of its first row. */
   readonly values?: readonly string[];
 }
 
-/** The server's error, which ends its response wherever it stands. */
-class Refused extends Error {
+/** An error packet, which may come at any point of a response. It is thrown into the response's parser. */
+class ServerError extends Error {
   readonly code: number;
 
   constructor(body: Buffer) {
@@ -79,13 +80,13 @@ export class MysqlFraming implements Framing {
   readonly #requests = new Requests();
   readonly #writes: MysqlWrites;
   readonly #waiting: Request[] = [];
-  #response: Reading<Outcome> | undefined;
+  #response: PacketParser<Outcome> | undefined;
   /** The server's capabilities, and those that both sides have. */
   #offered: number | undefined;
   #agreed: number | undefined;
   #isUploading = false;
   #database: string | undefined;
-  /** Of the rows of the present response. */
+  /** The checksum of the rows in the current response. */
   #checksum = 0;
 
   constructor(getEffects: GetEffects = () => undefined) {
@@ -101,7 +102,7 @@ export class MysqlFraming implements Framing {
     const statements: Framed[] = [];
     for (const packet of this.#client.read(bytes)) {
       if (this.#agreed === undefined) this.#agree(this.#offered, packet.body);
-      // The numbers of a file's packets wrap around to 0.
+      // During LOAD DATA LOCAL, sequence numbers wrap around to 0 and begin no command. An empty packet ends the file.
       else if (this.#isUploading) this.#isUploading = packet.length > 0;
       else if (packet.sequence === 0) {
         const request = this.#requests.read(packet);
@@ -130,10 +131,8 @@ export class MysqlFraming implements Framing {
 
   #agree(offered: number, login: Buffer): void {
     const agreed = offered & login.readUInt32LE();
-    if (
-      agreed & (CAPABILITY.tls | CAPABILITY.compress | CAPABILITY.zstd) ||
-      !(agreed & CAPABILITY.protocol41)
-    )
+    const isEncoded = agreed & (CAPABILITY.tls | CAPABILITY.compress | CAPABILITY.zstd);
+    if (isEncoded || !(agreed & CAPABILITY.protocol41))
       throw new RangeError('the connection is encrypted or compressed');
     this.#agreed = agreed;
     this.#requests.hasAttributes = (agreed & CAPABILITY.attributes) !== 0;
@@ -148,52 +147,61 @@ export class MysqlFraming implements Framing {
 
   #receive(packet: Packet): FramedReply | undefined {
     const request = this.#waiting.at(0);
-    const refused = packet.body[0] === HEAD.error ? new Refused(packet.body) : undefined;
-    // A server that closes an idle connection says why.
-    if (request === undefined || refused?.code === PROGRESS) return undefined;
-    if (this.#response === undefined) (this.#response = this.#readResponse(request)).next();
-    const step = refused === undefined ? this.#response.next(packet) : this.#response.throw(refused);
+    const serverError = packet.body[0] === HEAD.error ? new ServerError(packet.body) : undefined;
+    // A packet without a request is the error with which the server closes an idle connection.
+    if (request === undefined || serverError?.code === PROGRESS_REPORT) return undefined;
+    if (this.#response === undefined) {
+      this.#response = this.#readResponse(request);
+      // Runs the parser up to its first `yield`.
+      this.#response.next();
+    }
+    const step = serverError === undefined ? this.#response.next(packet) : this.#response.throw(serverError);
     if (step.done !== true) return undefined;
     this.#response = undefined;
     this.#waiting.shift();
-    const verdict = this.#writes.judge();
-    if (refused === undefined) this.#database = (request.sql ?? request).database ?? this.#database;
+    const effect = this.#writes.judge();
+    if (serverError === undefined) this.#database = (request.sql ?? request).database ?? this.#database;
     const checksum = this.#server.hasChecksums && { checksum: this.#checksum };
-    return request.sql && { ...step.value, ...verdict, ...checksum };
+    return request.sql && { ...step.value, ...effect, ...checksum };
   }
 
-  *#readResponse({ awaits, sql, prepared, rollsBack }: Request): Reading<Outcome> {
+  *#readResponse({ awaits, sql, prepared, rollsBack }: Request): PacketParser<Outcome> {
     const parts = [...(sql?.parts ?? [])];
     this.#checksum = 0;
     if (rollsBack === true) this.#writes.rollBack();
     try {
       if (awaits === 'results') return yield* this.#readResults(parts, prepared);
-      if (awaits === 'rows') return readCommandTag(`${(yield* this.#readRows(yield, () => [])).rows} rows`);
-      if (awaits === 'login') while ((yield).body[0] !== HEAD.ok);
+      if (awaits === 'rows') {
+        const { rows } = yield* this.#readRows(yield, () => []);
+        return readCommandTag(`${rows} rows`);
+      }
+      if (awaits === 'login') yield* skipUntilOk();
       else if (prepared === undefined) yield;
       else yield* this.#readPrepared(prepared);
       return readCommandTag('ok');
     } catch (error) {
-      if (!(error instanceof Refused)) throw error;
-      this.#writes.fail(parts.at(0) ?? NO_SQL, ROLLED_BACK.includes(error.code));
+      if (!(error instanceof ServerError)) throw error;
+      this.#writes.fail(parts.at(0) ?? NO_SQL, ROLLBACK_ERRORS.includes(error.code));
       if (error.code !== SYNTAX_ERROR && SCHEMA_CHANGE.test(sql?.source ?? '')) this.#writes.commit();
       const message = hideQuotedSecrets(error.message, sql?.secrets ?? []);
       return toFailure(message, error.code === NO_SUCH_TABLE ? message : undefined, `error ${error.code}`);
     }
   }
 
-  /** Removes each part but the last when it has succeeded. */
-  *#readResults(parts: Part[], prepared: Prepared | undefined): Reading<Outcome> {
+  /** Reads one result for each statement of a text. It removes finished `parts`, so an error belongs to the first. */
+  *#readResults(parts: Part[], prepared: Prepared | undefined): PacketParser<Outcome> {
     for (;;) {
       const result = yield* this.#readResult(prepared);
       const part = parts.at(0) ?? NO_SQL;
       this.#writes.succeed(part, result.rows, (result.status & STATUS.inTransaction) !== 0);
       if (!(result.status & STATUS.moreResults)) return describeResult(part, result);
-      if (parts.length > 1 && !(isProcedural(part.verb) && result.values !== undefined)) parts.shift();
+      // A procedure may return result sets before its own result, which has no values.
+      const isFromInsideProcedure = isProcedural(part.verb) && result.values !== undefined;
+      if (parts.length > 1 && !isFromInsideProcedure) parts.shift();
     }
   }
 
-  *#readResult(prepared: Prepared | undefined): Reading<Result> {
+  *#readResult(prepared: Prepared | undefined): PacketParser<Result> {
     let { body } = yield;
     if (body[0] === HEAD.upload) {
       this.#isUploading = true;
@@ -213,10 +221,10 @@ export class MysqlFraming implements Framing {
     return yield* this.#readRows(yield, (row) => (prepared ? readBinaryRow(row, types) : readTextRow(row)));
   }
 
-  *#readRows(first: Packet, readValues: (row: Buffer) => string[]): Reading<Result> {
+  *#readRows(first: Packet, readValues: (row: Buffer) => string[]): PacketParser<Result> {
     let rows = 0;
     let packet = first;
-    // A row begins with the same byte as the end if its first value is that long.
+    // A row whose first value has 16 MiB or more begins with the same byte as the end packet, so the length decides.
     for (; packet.body[0] !== HEAD.end || packet.length >= FULL_BYTES; packet = yield) {
       rows++;
       this.#checksum = crc32(String(packet.checksum), this.#checksum);
@@ -234,7 +242,7 @@ export class MysqlFraming implements Framing {
     return { status: fields.integer(2), rows };
   }
 
-  *#readPrepared(prepared: Prepared): Reading<void> {
+  *#readPrepared(prepared: Prepared): PacketParser<void> {
     const { body } = yield;
     this.#requests.register(body.readUInt32LE(1), prepared);
     prepared.parameters = body.readUInt16LE(7);
@@ -257,8 +265,14 @@ function readGreeting({ sequence, body }: Packet): { id: number; capabilities: n
   };
 }
 
+/** A login may exchange any number of packets with its plugin. */
+function* skipUntilOk(): PacketParser<void> {
+  let packet = yield;
+  while (packet.body[0] !== HEAD.ok) packet = yield;
+}
+
 /** The definition of a column ends with its type, its flags and three more bytes. */
-function* readColumnTypes(count: number): Reading<number[]> {
+function* readColumnTypes(count: number): PacketParser<number[]> {
   const types: number[] = [];
   while (types.length < count) {
     const [type, flags] = (yield).body.subarray(-6);
@@ -281,7 +295,7 @@ function readBinaryRow(row: Buffer, types: readonly number[]): string[] {
   return types.slice(0, VALUES_MAX).map((type, at) => (hasBit(nulls, at + 2) ? 'null' : fields.value(type)));
 }
 
-/** In the words of PostgreSQL: `UPDATE 1`, `COMMIT`, or `SELECT 1: 5`. */
+/** Formats the result like a command tag of PostgreSQL: `UPDATE 1`, `COMMIT`, or `SELECT 1: 5`. */
 function describeResult({ verb }: Part, { rows, values }: Result): Outcome {
   if (values === undefined && !countsRows(verb)) return readCommandTag(verb.toUpperCase() || 'ok');
   const isNumeric = values?.every((value) => SMALL_NUMBER.test(value)) === true;

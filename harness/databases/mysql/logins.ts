@@ -24,18 +24,18 @@ type OnLogin = (account: { user: string; name: string | undefined }) => void;
 export class MysqlLogins {
   readonly #onLogin: OnLogin;
   #defaultPlugin: string | undefined;
-  /** The client's, from its first login on. */
+  /** The client's capabilities. Undefined before its first login. */
   #capabilities: number | undefined;
-  /** Until the client's next command. */
+  /** True from the start of a login until the client's next command. */
   #isLoggingIn = true;
-  /** A request for TLS (redirection.ts) is dropped, so the client's numbers of packets are ahead of the server's. */
-  #dropped = 0;
+  /** The number of dropped requests for TLS (redirection.ts). The client's sequence numbers are ahead by this much. */
+  #droppedPackets = 0;
   #hasPassword = false;
-  #isCaching = false;
+  #usesCachingPlugin = false;
   #unread: Buffer = NOTHING;
-  /** Of a packet that passes unchanged, and so is not collected. */
+  /** The remaining bytes of a packet that is forwarded unchanged, without being buffered. */
   #passingBytes = 0;
-  /** The numbers of a file's packets wrap around to 0, which otherwise begins a command. */
+  /** Whether the next sequence number 0 continues an upload of more than 255 packets, and so begins no command. */
   #wrapsAround = false;
 
   constructor(onLogin: OnLogin) {
@@ -60,10 +60,11 @@ export class MysqlLogins {
       if (unread.length < HEADER_BYTES) break;
       const end = HEADER_BYTES + unread.readUIntLE(0, 3);
       const isCommand = unread[3] === 0 && !this.#wrapsAround;
-      if (isCommand && unread.length === HEADER_BYTES && end > HEADER_BYTES) break;
+      const lacksCommandByte = isCommand && unread.length === HEADER_BYTES && end > HEADER_BYTES;
+      if (lacksCommandByte) break;
       if (isCommand) {
         this.#isLoggingIn = unread[HEADER_BYTES] === COMMAND.changeUser;
-        this.#dropped = 0;
+        this.#droppedPackets = 0;
       }
       if (this.#isLoggingIn) {
         if (unread.length < end) break;
@@ -79,20 +80,24 @@ export class MysqlLogins {
   }
 
   #rewritePacket(body: Buffer, sequence: number): Buffer {
+    // COM_CHANGE_USER, in which the user follows the command's byte.
     if (sequence === 0) return toPacket(this.#rewriteLogin(body, 1, true), 0);
+    // The response to a change of the plugin, which contains only the proof of the password.
     if (this.#capabilities !== undefined) {
       this.#hasPassword = body.length > 1;
-      return toPacket(NOTHING, sequence - this.#dropped);
+      return toPacket(NOTHING, sequence - this.#droppedPackets);
     }
+    // A request for TLS.
     if (body.length <= USER_OFFSET) {
-      this.#dropped++;
+      this.#droppedPackets++;
       return NOTHING;
     }
+    // The first login.
     const capabilities = body.readInt32LE();
     this.#capabilities = capabilities;
     const login = this.#rewriteLogin(body, USER_OFFSET, (capabilities & CAPABILITY.database) !== 0);
     login.writeInt32LE((capabilities & ~CAPABILITY.tls) | CAPABILITY.plugins);
-    return toPacket(login, sequence - this.#dropped);
+    return toPacket(login, sequence - this.#droppedPackets);
   }
 
   #rewriteLogin(body: Buffer, userOffset: number, hasDatabase: boolean): Buffer {
@@ -100,7 +105,7 @@ export class MysqlLogins {
     const user = fields.name() ?? '';
     this.#hasPassword = fields.string().length > 1;
     const rest = fields.bytes();
-    this.#isCaching = rest.includes(CACHING_PLUGIN);
+    this.#usesCachingPlugin = rest.includes(CACHING_PLUGIN);
     this.#onLogin({ user, name: hasDatabase ? new Fields(rest, 0).name() : undefined });
     const plugin = this.#knowsPlugins ? NOTHING : Buffer.from(`${this.#defaultPlugin}\0`);
     return Buffer.concat([body.subarray(0, userOffset), Buffer.from(`${user}\0\0`), rest, plugin]);
@@ -115,11 +120,11 @@ export class MysqlLogins {
     // A driver may change the user while results are still on their way.
     const isOnePacket = bytes.length > HEADER_BYTES && bytes.length === HEADER_BYTES + bytes.readUIntLE(0, 3);
     if (!this.#isLoggingIn || !isOnePacket) return bytes;
-    const sequence = bytes[3] + this.#dropped;
+    const sequence = bytes[3] + this.#droppedPackets;
     const body = bytes.subarray(HEADER_BYTES);
     if (body[0] === HEAD.changePlugin) {
       if (!this.#knowsPlugins) return toPacket(CHANGE_TO_NATIVE, sequence);
-      this.#isCaching = body.includes(CACHING_PLUGIN);
+      this.#usesCachingPlugin = body.includes(CACHING_PLUGIN);
     }
     if (body[0] !== HEAD.ok) return toPacket(body, sequence);
     // Compressed packets have another header, so all that follows passes unchanged.
@@ -128,7 +133,7 @@ export class MysqlLogins {
       this.#passingBytes = Infinity;
     }
     // A client of this plugin expects a verdict on its password before the OK.
-    if (!this.#isCaching || !this.#hasPassword) return toPacket(body, sequence);
+    if (!this.#usesCachingPlugin || !this.#hasPassword) return toPacket(body, sequence);
     return Buffer.concat([toPacket(PASSWORD_IS_CACHED, sequence), toPacket(body, sequence + 1)]);
   }
 }

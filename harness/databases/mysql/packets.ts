@@ -31,9 +31,9 @@ export interface Packet {
   readonly sequence: number;
   /** At most `KEPT_BYTES`. */
   readonly body: Buffer;
-  /** Of the whole body, with its continuations. */
+  /** The length of the whole body, including the packets that continue it. */
   readonly length: number;
-  /** Of the whole body, or 0 without `hasChecksums`. */
+  /** The CRC-32 of the whole body, or 0 without `hasChecksums`. */
   readonly checksum: number;
 }
 
@@ -42,20 +42,20 @@ export class Packets {
   #buffer: Buffer = Buffer.alloc(0);
   /** The packet whose bytes are being skipped, and how many are left until the next header. */
   #open: { sequence: number; body: Buffer; length: number; checksum: number } | undefined;
-  #left = 0;
-  #goesOn = false;
+  #bytesLeft = 0;
+  #isContinued = false;
 
   *read(bytes: Buffer): Generator<Packet> {
     this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
     for (;;) {
-      const skipped = Math.min(this.#left, this.#buffer.length);
+      const skipped = Math.min(this.#bytesLeft, this.#buffer.length);
       const packet = this.#open;
       if (packet !== undefined && this.hasChecksums && skipped > 0)
         packet.checksum = crc32(this.#buffer.subarray(0, skipped), packet.checksum);
       this.#buffer = this.#buffer.subarray(skipped);
-      this.#left -= skipped;
-      if (this.#left > 0) return;
-      if (packet !== undefined && !this.#goesOn) {
+      this.#bytesLeft -= skipped;
+      if (this.#bytesLeft > 0) return;
+      if (packet !== undefined && !this.#isContinued) {
         this.#open = undefined;
         yield packet;
       }
@@ -67,13 +67,13 @@ export class Packets {
     const buffer = this.#buffer;
     if (buffer.length < HEADER_BYTES) return false;
     const length = buffer.readUIntLE(0, 3);
-    const end = HEADER_BYTES + (this.#goesOn ? 0 : Math.min(length, KEPT_BYTES));
+    const end = HEADER_BYTES + (this.#isContinued ? 0 : Math.min(length, KEPT_BYTES));
     if (buffer.length < end) return false;
     this.#open ??= { sequence: buffer[3], body: buffer.subarray(HEADER_BYTES, end), length: 0, checksum: 0 };
     this.#open.length += length;
     this.#buffer = buffer.subarray(HEADER_BYTES);
-    this.#left = length;
-    this.#goesOn = length === FULL_BYTES;
+    this.#bytesLeft = length;
+    this.#isContinued = length === FULL_BYTES;
     return true;
   }
 }
@@ -93,7 +93,9 @@ export class Fields {
   }
 
   bytes(count = this.#body.length): Buffer {
-    return this.#body.subarray(this.#at, (this.#at += count));
+    const start = this.#at;
+    this.#at += count;
+    return this.#body.subarray(start, this.#at);
   }
 
   integer(count: number): number {

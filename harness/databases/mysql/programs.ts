@@ -19,7 +19,7 @@ export const MYSQL_CLIENTS = [
 /** This option wins over any host. */
 const SRV_OPTION = /^--(?:loose.)?dns.srv.name(?:=|$)/;
 
-/** @param file of the client */
+/** @param file the client's executable */
 export function rewriteMysql(file: string, { args, env }: Call, choosePort: ChoosePort): Call {
   if (file.endsWith('mysqlsh')) throw new Error('splitbrain cannot redirect mysqlsh. Use mysql instead');
   const end = args.includes('--') ? args.indexOf('--') : args.length;
@@ -32,7 +32,7 @@ export function rewriteMysql(file: string, { args, env }: Call, choosePort: Choo
     return match ? match[1] || options[at + 1] : [];
   });
   const port = choosePort(ports.at(-1) ?? env['MYSQL_TCP_PORT']);
-  // Each family refuses the other's option, and MariaDB's clients also have MySQL's names.
+  // MySQL and MariaDB disable TLS with different options. MariaDB's client may be named `mysql`, so its help decides.
   const help = String(spawnSync(file, ['--no-defaults', '--help']).stdout);
   const noTls = help.includes('--ssl-mode')
     ? ['--ssl-mode=DISABLED']

@@ -54,7 +54,7 @@ interface SchemaObject {
 }
 
 export class MysqlReader implements Reader {
-  /** Of the tables that the queries name. */
+  /** The checksums of the tables that the queries name. */
   readonly digests: string[] = [];
   /** The names in the queries. Views and functions are not resolved. */
   readonly tables: string[] = [];
@@ -115,6 +115,7 @@ export class MysqlReader implements Reader {
   async #findTables(queries: readonly string[]): Promise<SchemaObject[]> {
     const found = new Set<SchemaObject>();
     const texts = [...queries];
+    // The loop also visits the code of the views and routines that it appends.
     for (const text of texts) {
       const names = listNames(text);
       for (const object of await this.#listObjects()) {
@@ -145,8 +146,9 @@ export class MysqlReader implements Reader {
       const { errno = 0, sqlState } = error as { errno?: number; sqlState?: string };
       this.#wasReplaced ||= errno === TABLE_REPLACED;
       if (error instanceof TypeError || errno === SIGNALLED || errno === TABLE_REPLACED) throw error;
-      const isWrong = sqlState !== undefined && !UNAVAILABLE.includes(errno);
-      throw new (isWrong ? UsageError : Unreachable)(messageOf(error), { cause: error });
+      const isInvalidQuery = sqlState !== undefined && !UNAVAILABLE.includes(errno);
+      if (isInvalidQuery) throw new UsageError(messageOf(error), { cause: error });
+      throw new Unreachable(messageOf(error), { cause: error });
     }
   }
 

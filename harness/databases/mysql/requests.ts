@@ -1,4 +1,4 @@
-/** The commands that a client of MySQL sends (mysql.ts): their text, their values, and the response that they await. */
+/** The commands that a client of MySQL sends: their text, their values, and the response that they await. */
 import { addValues, label } from '../sql/statement.ts';
 import { Fields, KEPT_BYTES, type Packet, hasBit } from './packets.ts';
 import { type Sql, readCut, readWhole } from './sql.ts';
@@ -13,7 +13,7 @@ const LAST_PREPARED = 0xff_ff_ff_ff;
 const HAS_PARAMETER_COUNT = 0x08;
 const BULK_HAS_TYPES = 0x80;
 /** What stands in place of a value in a bulk, by its indicator. */
-const INDICATED: Readonly<Partial<Record<number, string>>> = { 1: 'null', 2: 'default', 3: 'ignore' };
+const BULK_INDICATORS: Readonly<Partial<Record<number, string>>> = { 1: 'null', 2: 'default', 3: 'ignore' };
 
 export interface Prepared {
   readonly sql: Sql;
@@ -33,7 +33,7 @@ export interface Request {
   /** Present in the binary protocol. */
   readonly prepared?: Prepared;
   readonly rollsBack?: boolean;
-  /** The one that a login chooses. */
+  /** The database that a login chooses. */
   readonly database?: string | undefined;
 }
 
@@ -90,7 +90,8 @@ export class Requests {
 
   #execute(fields: Fields, isBulk: boolean): Request {
     const prepared = this.#prepared.get(fields.integer(4));
-    if (prepared === undefined) return { awaits: 'results', sql: describe('unknown prepared statement') };
+    if (prepared === undefined)
+      return { awaits: 'results', sql: createPseudoSql('unknown prepared statement') };
     const values = isBulk ? readBulk(fields, prepared) : readParameters(fields, prepared, this.hasAttributes);
     prepared.sentAhead.clear();
     return { awaits: 'results', sql: bind(prepared, values), prepared };
@@ -109,24 +110,25 @@ function readPlainCommand(command: number): Request | undefined {
     case COMMAND.quit:
       return undefined;
     case COMMAND.reset:
-      return { awaits: 'results', sql: describe('reset connection'), rollsBack: true };
+      return { awaits: 'results', sql: createPseudoSql('reset connection'), rollsBack: true };
     case COMMAND.ping:
-      return { awaits: 'results', sql: describe('ping') };
+      return { awaits: 'results', sql: createPseudoSql('ping') };
     case COMMAND.fetch:
-      return { awaits: 'rows', sql: describe('fetch') };
+      return { awaits: 'rows', sql: createPseudoSql('fetch') };
     case COMMAND.fieldList:
-      return { awaits: 'rows', sql: describe('list columns') };
+      return { awaits: 'rows', sql: createPseudoSql('list columns') };
     case COMMAND.statistics:
-      return { awaits: 'line', sql: describe('statistics') };
+      return { awaits: 'line', sql: createPseudoSql('statistics') };
     case COMMAND.dump:
     case COMMAND.dumpGtid:
       throw new RangeError('the connection is that of a replica');
     default:
-      return { awaits: 'results', sql: describe(`command ${command}`) };
+      return { awaits: 'results', sql: createPseudoSql(`command ${command}`) };
   }
 }
 
-function describe(name: string): Sql {
+/** The record of a command that has no SQL, such as `(ping)`. */
+function createPseudoSql(name: string): Sql {
   return { ...label(`(${name})`), parts: [], parameters: 0 };
 }
 
@@ -179,7 +181,7 @@ function readBulk(fields: Fields, prepared: Prepared): string[] {
   const types = prepared.parameterTypes;
   const values: string[] = [];
   while (types.length > 0 && fields.hasMore)
-    values.push(INDICATED[fields.integer(1)] ?? fields.value(types[values.length % types.length]));
+    values.push(BULK_INDICATORS[fields.integer(1)] ?? fields.value(types[values.length % types.length]));
   return values;
 }
 

@@ -12,9 +12,11 @@ const DEFINER = /^((?:\/\*!\d+ ?|\*\/|\s|CREATE|OR REPLACE|ALGORITHM=\w+)+)DEFIN
 const SANDBOX = String.raw`/\*M?!999999[^]*?\*/`;
 const SKIPPED = new RegExp(String.raw`\s+|${SANDBOX}|(?!/\*M?!)(?:${COMMENT})`, 'y');
 const DELIMITER = /delimiter[ \t]+(\S+)/iy;
-const CUT_BODY = /^create\b[^(]*\b(?:procedure|function|trigger|event)\b(?![^]*\bend\b)[^]*\bbegin\b/i;
+/** A routine with BEGIN but without END, which results if a script does not change the delimiter. */
+const UNFINISHED_ROUTINE =
+  /^create\b[^(]*\b(?:procedure|function|trigger|event)\b(?![^]*\bend\b)[^]*\bbegin\b/i;
 /** An unknown variable, value of a variable, or collation. */
-const OF_ANOTHER_SERVER = [1193, 1231, 1273];
+const VERSION_MISMATCH_ERRORS = [1193, 1231, 1273];
 
 export interface ScriptStatement {
   readonly sql: string;
@@ -52,9 +54,9 @@ export async function runScript(client: MysqlClient, script: string, name: strin
 }
 
 function suggestRemedy(sql: string, errno = 0): string {
-  if (OF_ANOTHER_SERVER.includes(errno))
+  if (VERSION_MISMATCH_ERRORS.includes(errno))
     return '; if this was written for another server, name that one in `version`';
-  return CUT_BODY.test(sql)
+  return UNFINISHED_ROUTINE.test(sql)
     ? '; its body ends at the first ";" unless a line such as `DELIMITER //` comes before it'
     : '';
 }

@@ -44,11 +44,11 @@ const MYSQL_SETTINGS = {
   socket: '',
 };
 /** The settings that the data directory must be created with. */
-const OF_DIRECTORY = /^(?:innodb|lower.case)/;
+const INSTALL_SETTINGS = /^(?:innodb|lower.case)/;
 /**
- * Its arguments are the server, if known, and then those of the server. Only here is it known which of the two servers
- * an image has. Both get small logs, which they create fast, and no TLS, because clients would prefer it and hide their
- * statements. Nothing in the directory depends on its path or on the port.
+ * The start script. Its arguments are the server's executable, or an empty text in a container, and then the server's
+ * arguments. The script itself tells MySQL from MariaDB, because the harness cannot look into an image. Both get small
+ * redo logs, which are quick to create, and no TLS, which would hide the statements from the proxy.
  */
 const START_MYSQL = `
   PATH=$PATH:/usr/sbin; server=\${1:-$(command -v mariadbd || echo mysqld)}; shift; cd "$DATA"
@@ -94,7 +94,7 @@ export function mysql(options: MysqlOptions = {}): System<'db'> {
     return ['-ec', START_MYSQL, 'sh', server, ...flags, `--bind-address=${host}`, `--port=${port}`];
   };
   const product = MARIADB_VERSION.test(String(version)) ? 'mariadb' : 'mysql';
-  const installFlags = flags.filter((flag) => OF_DIRECTORY.test(flag.slice(2))).join(' ');
+  const installFlags = flags.filter((flag) => INSTALL_SETTINGS.test(flag.slice(2))).join(' ');
   return {
     kind: 'service',
     image: image ?? (version === undefined ? { debian: ['mariadb-server'] } : `${product}:${version}`),
@@ -136,5 +136,6 @@ function findServer(options: DatabaseOptions): string {
   const debianPackage =
     version === undefined || MARIADB_VERSION.test(String(version)) ? 'mariadb-server' : undefined;
   const find = (program: string): string => findExecutable(program, debianPackage, MYSQL_HOMES, options);
+  // If neither exists, the last call throws the error that names `mysqld`.
   return attempt(() => find('mysqld')) ?? attempt(() => find('mariadbd')) ?? find('mysqld');
 }

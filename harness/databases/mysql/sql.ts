@@ -28,7 +28,7 @@ const TOKEN = new RegExp(
 const VALUE =
   /(?:(?<=[=(,<>] )- )?(?<!\S)(?:(?:[xbn] |_binary )?''|\d\w*(?: \. \d\w*)?|null|true|false)(?!\S)/g;
 
-/** The verb of a statement that was cut off. */
+/** Stands for the part of a long statement that the proxy has not kept. That part may write, or call any function. */
 export const UNSEEN = 'a long statement';
 
 export interface Sql extends SqlStatement {
@@ -38,7 +38,7 @@ export interface Sql extends SqlStatement {
   readonly names?: readonly string[];
   /** See `Framed.source`. */
   readonly source?: string;
-  /** The one that it chooses with USE. */
+  /** The database that the text chooses with USE. */
   readonly database?: string | undefined;
 }
 
@@ -48,11 +48,11 @@ export const readCut = cacheByText((sql) => parse(sql, true));
 function parse(sql: string, isCut: boolean): Sql {
   const tokens = tokenizeMysql(sql);
   const shown = { ...hideSecrets(sql, tokens), source: toSource(tokens), database: findDatabase(tokens) };
-  const own = readSql(tokens, MYSQL_DIALECT, isCut);
+  const original = readSql(tokens, MYSQL_DIALECT, isCut);
   const read =
     shown.text === sql
-      ? own
-      : withShownLiterals(own, readSql(tokenizeMysql(shown.text), MYSQL_DIALECT, isCut));
+      ? original
+      : withShownLiterals(original, readSql(tokenizeMysql(shown.text), MYSQL_DIALECT, isCut));
   if (!isCut) return { ...read, ...shown };
   const unseen: Part = { verb: UNSEEN, kind: 'write', functions: [] };
   const last = read.parts.at(-1) ?? unseen;
@@ -71,7 +71,7 @@ export function tokenizeMysql(sql: string): SqlToken[] {
 
 /** Most drivers write the values into the text, so `-1.5`, `NULL` and `X'ff'` must give one template. */
 function toSource(tokens: readonly SqlToken[]): string {
-  return tokens.map(translate).join(' ').replaceAll(VALUE, "''");
+  return tokens.map(toPostgresSyntax).join(' ').replaceAll(VALUE, "''");
 }
 
 function findDatabase(tokens: readonly SqlToken[]): string | undefined {
@@ -83,21 +83,22 @@ function findDatabase(tokens: readonly SqlToken[]): string | undefined {
 function hideSecrets(sql: string, tokens: readonly SqlToken[]): Pick<Sql, 'text' | 'secrets' | 'names'> {
   if (!namesSecret(sql) && !/identified/i.test(sql)) return { text: toOneLine(sql), secrets: [] };
   const values = tokens.filter(isValue);
-  const owners = listSqlValues(tokens.map(translate).join(' ')).map(({ names }) => names);
+  const namesOfValues = listSqlValues(tokens.map(toPostgresSyntax).join(' ')).map(({ names }) => names);
   const settings = listSecretSettings(
-    tokens.map((token) => (isValue(token) ? '?' : translate(token))).join(' '),
+    tokens.map((token) => (isValue(token) ? '?' : toPostgresSyntax(token))).join(' '),
     values.map(({ literal = '' }) => literal),
   );
   const secrets: string[] = [];
   let shown = '';
   let copied = 0;
   for (const [at, { text, index, literal }] of values.entries()) {
-    if (literal === undefined || !(isSecret(owners[at], literal) || settings.includes(literal))) continue;
+    if (literal === undefined || !(isSecret(namesOfValues[at], literal) || settings.includes(literal)))
+      continue;
     secrets.push(literal);
     shown += `${sql.slice(copied, index)}'${HIDDEN}'`;
     copied = index + text.length;
   }
-  const names = owners.filter((_, at) => values[at].literal === undefined);
+  const names = namesOfValues.filter((_, at) => values[at].literal === undefined);
   return { text: toOneLine(shown + sql.slice(copied)), secrets, names };
 }
 
@@ -106,7 +107,7 @@ function isValue({ text, literal }: SqlToken): boolean {
 }
 
 /** The token in PostgreSQL's SQL, for which base/sql.ts can say to which column each value belongs. */
-function translate(token: SqlToken): string {
+function toPostgresSyntax(token: SqlToken): string {
   const { text, word } = token;
   if (isValue(token)) return "''";
   if (word === undefined) return text;
@@ -114,7 +115,7 @@ function translate(token: SqlToken): string {
   return text.startsWith('`') ? `"${word.replaceAll('"', '')}"` : word;
 }
 
-/** A comment up to the end of its line would swallow the rest, so it becomes one in brackets. */
+/** A comment up to the end of its line would swallow the rest, so it becomes a block comment. */
 function toOneLine(sql: string): string {
   const closed = /--|#/.test(sql)
     ? sql.replaceAll(TOKEN, (text) => text.replace(/^(?:--|#)(.*)/, '/*$1 */'))

@@ -1,7 +1,7 @@
 /**
- * Whether MySQL has committed a change. Each result says how many rows it has changed and whether a transaction is
- * open, but not which kind of statement it belongs to. That comes from the text. Procedures, stored functions and
- * changes of the schema are in doubt.
+ * Decides whether a reply of MySQL acknowledges a committed write. Each result has its number of changed rows and says
+ * whether a transaction is open. The kind of statement comes from the text. Procedures, stored functions and DDL may
+ * write without a count of rows, so they give a `doubt` (../README.md).
  */
 import type { Effect, Effects, GetEffects } from '../framing.ts';
 import type { Part } from '../sql/reader.ts';
@@ -11,17 +11,17 @@ import { UNSEEN } from './sql.ts';
 const COUNTED = /^(?:insert|update|delete|replace|load)$/;
 /** These may return any number of result sets before their own result, and may commit before they fail. */
 const PROCEDURAL = /^(?:call|execute)$/;
-/** Stands in for the server's list of stored functions. */
+/** Until the catalog has been read, only these functions are known not to write. */
 const BUILT_IN = /^(?:count|sum|min|max|coalesce|now)$/;
 
 /** Follows the transactions of one connection. */
 export class MysqlWrites {
   isInTransaction = false;
   readonly #getEffects: GetEffects;
-  /** Of the open transaction. */
+  /** These two fields describe the open transaction. */
   #hasWritten = false;
   readonly #doubts = new Set<string>();
-  /** Of the transactions that the current command has committed. */
+  /** These two fields describe the transactions that the current command has committed. */
   #isCommit = false;
   readonly #committedDoubts = new Set<string>();
 
@@ -29,20 +29,20 @@ export class MysqlWrites {
     this.#getEffects = getEffects;
   }
 
-  /** @param rows changed or returned */
+  /** Takes the result of one statement. `isInside` says whether a transaction is open afterwards. */
   succeed({ verb, kind, functions }: Part, rows: number, isInside: boolean): void {
     const wasInside = this.isInTransaction;
     this.isInTransaction = isInside;
     // A transaction that ends during a read was rolled back by an earlier error.
     if (kind === 'rollback' || (wasInside && !isInside && kind === 'read')) {
-      this.#forget();
+      this.#clearTransaction();
       return;
     }
     const effects = this.#getEffects();
     for (const name of functions) if (mayWrite(name, effects)) this.#doubts.add(`${name}()`);
     if (countsRows(verb)) this.#hasWritten ||= rows > 0;
     else if (kind === 'write') this.#doubts.add(verb);
-    // A view can hide a function that writes, so even a transaction of reads gets a turn.
+    // A view can hide a function that writes, so even the commit of a transaction of reads is in doubt.
     if (kind === 'commit' && wasInside && this.#doubts.size === 0) this.#doubts.add('COMMIT');
     // These end the open transaction, also if the next one begins at once.
     if (!isInside || kind === 'commit' || kind === 'begin') this.commit(isInside);
@@ -52,7 +52,7 @@ export class MysqlWrites {
     this.isInTransaction = beginsNext;
     this.#isCommit ||= this.#hasWritten;
     for (const doubt of this.#doubts) this.#committedDoubts.add(doubt);
-    this.#forget();
+    this.#clearTransaction();
   }
 
   /** An error does not say whether a transaction is still open. The next result will. */
@@ -63,7 +63,7 @@ export class MysqlWrites {
 
   rollBack(): void {
     this.isInTransaction = false;
-    this.#forget();
+    this.#clearTransaction();
   }
 
   /** Call after the last result of a command. */
@@ -75,7 +75,7 @@ export class MysqlWrites {
     return isCommit || doubt === '' ? { isCommit } : { isCommit, doubt };
   }
 
-  #forget(): void {
+  #clearTransaction(): void {
     this.#hasWritten = false;
     this.#doubts.clear();
   }

@@ -4,6 +4,7 @@ import { ACCOUNT_TIMEOUT_MS, type AccountDialect } from '../sql/stand-ins.ts';
 import type { LoginFilter } from '../login-filter.ts';
 import { withPostgres } from './client.ts';
 import { IS_USERS } from './log/sql.ts';
+import { findStartupParameter } from './messages.ts';
 
 const NOTHING = Buffer.alloc(0);
 const PROTOCOL_VERSION = 3;
@@ -67,21 +68,20 @@ function runUnlessFound(address: string, query: string, name: string, statement:
   });
 }
 
-/** A request for encryption may come before the startup message, which has names and values in turn. */
+/** A request for encryption may come before the startup message. */
 function readLogins(onLogin: (account: Account) => void): LoginFilter['rewrite'] {
-  let unread: Buffer | undefined = NOTHING;
+  let hasLoggedIn = false;
+  let unread: Buffer = NOTHING;
   return (way, bytes) => {
-    if (way === 'back' || unread === undefined) return bytes;
+    if (way === 'back' || hasLoggedIn) return bytes;
     const message = Buffer.concat([unread, bytes]);
     const isWhole = message.length >= STARTUP.headerBytes && message.length >= message.readInt32BE(0);
     unread = isWhole ? NOTHING : message;
     if (!isWhole || message.readInt16BE(STARTUP.versionOffset) !== PROTOCOL_VERSION) return bytes;
-    unread = undefined;
-    const strings = message.toString('utf8', STARTUP.headerBytes).split('\0');
-    const find = (name: string): string | undefined =>
-      strings.find((_, at) => at % 2 === 1 && strings[at - 1] === name);
-    const user = find('user') ?? '';
-    onLogin({ user, name: find('database') || user });
+    hasLoggedIn = true;
+    const body = message.subarray(STARTUP.versionOffset);
+    const user = findStartupParameter(body, 'user') ?? '';
+    onLogin({ user, name: findStartupParameter(body, 'database') || user });
     return bytes;
   };
 }

@@ -13,7 +13,7 @@ const CREATE_OR_DROP = new RegExp(
   String.raw`^(?:CREATE|DROP)\s+DATABASE\s+(?:IF\s+EXISTS\s+)?(${NAME})`,
   'i',
 );
-const MENTION = new RegExp(
+const DATABASE_REFERENCE = new RegExp(
   String.raw`^((?:ALTER|COMMENT ON|(?:GRANT|REVOKE) [\w ,]+ ON|ALTER ROLE (?:${NAME}) IN)\s+DATABASE\s+)(${NAME})`,
   'i',
 );
@@ -22,7 +22,7 @@ const DROP =
   /^(?:DROP\s|ALTER (?:FOREIGN )?TABLE .* DROP (?:CONSTRAINT|DEFAULT)\b|SELECT pg_catalog\.lo_unlink)/i;
 /** The SQLSTATEs of a missing table, object, function, schema and database. */
 const MISSING = ['42P01', '42704', '42883', '3F000', '3D000'];
-/** The errors that leave the database as the dump means it, by statement. */
+/** The SQLSTATEs that can be ignored for certain statements, because the database still ends up as intended. */
 const HARMLESS: readonly (readonly [RegExp, readonly string[]])[] = [
   // `--clean` drops what an empty database does not have.
   [DROP, MISSING],
@@ -57,10 +57,11 @@ export function planStatements(
     if (rows?.isComplete === false)
       refuse(index, 'the rows of this COPY do not end with a line "\\."; is the dump cut off?');
     if (kind === 'statement') {
-      const isOwn = (name: string | undefined): boolean => name !== undefined && unquote(name) === database;
-      if (isOwn(CREATE_OR_DROP.exec(text)?.[1])) return [];
-      const renamed = text.replace(MENTION, (all, before: string, name: string) =>
-        isOwn(name) ? `${before}postgres` : all,
+      const isDumpedDatabase = (name: string | undefined): boolean =>
+        name !== undefined && unquote(name) === database;
+      if (isDumpedDatabase(CREATE_OR_DROP.exec(text)?.[1])) return [];
+      const renamed = text.replace(DATABASE_REFERENCE, (match, before: string, name: string) =>
+        isDumpedDatabase(name) ? `${before}postgres` : match,
       );
       return { ...part, text: renamed };
     }
@@ -74,6 +75,7 @@ export function planStatements(
         index,
         '\\connect names a second database, but the application gets one; dump only that, with pg_dump',
       );
+    // `\connect` would begin a new session, so it becomes a reset of this one.
     return { kind: 'statement', text: 'DISCARD ALL', index };
   });
 }

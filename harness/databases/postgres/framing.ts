@@ -16,18 +16,33 @@ import {
   withoutReply,
 } from '../framing.ts';
 import { addValues, label, readCommandTag, toFramed } from '../sql/statement.ts';
-import { Messages, readIntegers, readValues } from './messages.ts';
+import { Messages, findStartupParameter, readIntegers, readValues } from './messages.ts';
 import { type Sql, readMessage } from './sql.ts';
 import { PostgresWrites } from './writes.ts';
 
 /** The codes of SSLRequest and GSSENCRequest. The server responds to them with a single byte. */
 const ENCRYPTION_REQUESTS = [80_877_103, 80_877_104];
 const REFUSED = 'N'.charCodeAt(0);
+// prettier-ignore
+const CLIENT = {
+  startup: '', query: 'Q', parse: 'P', bind: 'B', describe: 'D', execute: 'E', close: 'C', sync: 'S', functionCall: 'F',
+  copyDone: 'c', copyFail: 'f',
+};
+// prettier-ignore
+const SERVER = {
+  ready: 'Z', backendKey: 'K', dataRow: 'D', parameterTypes: 't', copyIn: 'G', error: 'E', commandComplete: 'C',
+};
+const FIRST_ROW_VALUES_MAX = 4;
 /** The types of the responses that end a Parse, Bind, Close, Describe or Execute. */
-const ENDED_BY: Readonly<Partial<Record<string, string>>> = { P: '1', B: '2', C: '3', D: 'Tn', E: 'CIs' };
+const FINAL_RESPONSES: Readonly<Partial<Record<string, string>>> = {
+  P: '1',
+  B: '2',
+  C: '3',
+  D: 'Tn',
+  E: 'CIs',
+};
 /** Query, FunctionCall and Sync end with ReadyForQuery. */
 const AWAITS_READY = 'QFS';
-const COPY_END = 'c';
 /** The outcomes of EmptyQueryResponse, PortalSuspended and FunctionCallResponse. */
 const UNTAGGED: Readonly<Partial<Record<string, string>>> = { I: 'ok', s: 'suspended', V: 'FUNCTION' };
 
@@ -74,13 +89,13 @@ export class PostgresFraming implements Framing {
   sent(bytes: Buffer): Framed[] {
     const statements: Sql[] = [];
     for (const [given, body] of this.#client.read(bytes)) {
-      const type = given === 'f' ? COPY_END : given;
-      if (this.#isCopying && (type === 'S' || type === COPY_END)) {
-        this.#isCopying = type === 'S';
+      const type = given === CLIENT.copyFail ? CLIENT.copyDone : given;
+      if (this.#isCopying && (type === CLIENT.sync || type === CLIENT.copyDone)) {
+        this.#isCopying = type === CLIENT.sync;
         continue;
       }
       const sql = this.#readRequest(type, body);
-      const described = type === 'D' ? this.#types.get(body.toString().slice(0, -1)) : undefined;
+      const described = type === CLIENT.describe ? this.#types.get(body.toString().slice(0, -1)) : undefined;
       if (/^[PBCDEQFSc]$/.test(type)) this.#requests.push({ type, sql, described });
       if (sql !== undefined) statements.push(sql);
     }
@@ -98,29 +113,31 @@ export class PostgresFraming implements Framing {
   }
 
   #readRequest(type: string, body: Buffer): Sql | undefined {
+    // Parse, Bind, Close and Execute begin with the name of a statement or a portal. Bind then names its statement.
     const [first = '', second = ''] = /^[PBCE]$/.test(type) ? body.toString().split('\0', 2) : [];
-    if (type === '') {
+    if (type === CLIENT.startup) {
       this.#awaitsEncryption = ENCRYPTION_REQUESTS.includes(body.readInt32BE(0));
       this.#client.hasTypes = !this.#awaitsEncryption;
-      this.#database = readDatabase(body);
-    } else if (type === 'P') {
-      this.#prepared.set(first, (this.#parsed = readMessage(body, 1)));
+      this.#database = findStartupParameter(body, 'database') ?? findStartupParameter(body, 'user');
+    } else if (type === CLIENT.parse) {
+      this.#parsed = readMessage(body, 1);
+      this.#prepared.set(first, this.#parsed);
       this.#types.set(`S${first}`, readIntegers(body, skipTwoStrings(body), 4));
-    } else if (type === 'C') {
+    } else if (type === CLIENT.close) {
       (first.startsWith('S') ? this.#prepared : this.#portals).delete(first.slice(1));
       this.#types.delete(first);
-    } else if (type === 'B') {
-      const sql = this.#prepared.get(second) ?? byName(second);
+    } else if (type === CLIENT.bind) {
+      const sql = this.#prepared.get(second) ?? createUnknownSql(second);
       this.#portals.set(first, bind(sql, body, this.#types.get(`S${second}`)));
-    } else if (type === 'E') {
+    } else if (type === CLIENT.execute) {
       this.#hasExecuted = true;
-      return this.#portals.get(first) ?? byName(first);
+      return this.#portals.get(first) ?? createUnknownSql(first);
     } else if (AWAITS_READY.includes(type)) {
       const described = this.#hasExecuted ? undefined : this.#parsed;
       this.#hasExecuted = false;
       this.#parsed = undefined;
-      if (type === 'Q') return readMessage(body, 0);
-      if (type === 'F') return label('(function call)');
+      if (type === CLIENT.query) return readMessage(body, 0);
+      if (type === CLIENT.functionCall) return label('(function call)');
       // A driver that only describes a statement waits for the server too.
       return described && label(`(prepare) ${described.text}`);
     }
@@ -128,37 +145,40 @@ export class PostgresFraming implements Framing {
   }
 
   #readResponse(type: string, body: Buffer): FramedReply[] {
-    while (this.#requests.at(this.#answered)?.type === COPY_END) this.#answered++;
+    while (this.#requests.at(this.#answered)?.type === CLIENT.copyDone) this.#answered++;
     const request = this.#requests.at(this.#answered);
-    if (type === 'Z') return this.#finish(request, body.toString() !== 'I');
-    if (type === 'K') this.backend = body.readInt32BE(0);
+    if (type === SERVER.ready) return this.#finish(request, body.toString() !== 'I');
+    if (type === SERVER.backendKey) this.backend = body.readInt32BE(0);
     if (request === undefined) return [];
-    if (type === 'D' && body.readInt16BE(0) > 0) this.#firstRow ??= readValues(body, 0).slice(0, 4);
-    else if (type === 't') request.described?.splice(0, Infinity, ...readIntegers(body, 0, 4));
-    else if (type === 'G') this.#beginCopy();
-    else if (type === 'E') this.#isCopying = false;
-    const outcome = type === 'E' ? this.#readError(body) : this.#readTag(type, body);
+    if (type === SERVER.dataRow && body.readInt16BE(0) > 0)
+      this.#firstRow ??= readValues(body, 0).slice(0, FIRST_ROW_VALUES_MAX);
+    else if (type === SERVER.parameterTypes)
+      request.described?.splice(0, Infinity, ...readIntegers(body, 0, 4));
+    else if (type === SERVER.copyIn) this.#beginCopy();
+    else if (type === SERVER.error) this.#isCopying = false;
+    const outcome = type === SERVER.error ? this.#readError(body) : this.#readTag(type, body);
     if (outcome !== undefined) {
       request.outcome = outcome;
       this.#outcomes.push(outcome.outcome);
       this.#firstRow = undefined;
       request.checksum = this.#server.checksum;
-      // The results of one text count together.
-      if (request.type !== 'Q') this.#server.checksum &&= 0;
+      // A simple query may have several results, which share one checksum.
+      if (request.type !== CLIENT.query) this.#server.checksum &&= 0;
     }
-    if (ENDED_BY[request.type]?.includes(type) === true) this.#answered++;
+    if (FINAL_RESPONSES[request.type]?.includes(type) === true) this.#answered++;
     return [];
   }
 
+  /** The server ignores each Sync during a COPY, so this removes those that the client has already sent. */
   #beginCopy(): void {
     const next = this.#answered + 1;
-    while (this.#requests.at(next)?.type === 'S') this.#requests.splice(next, 1);
-    this.#isCopying = this.#requests.at(next)?.type !== COPY_END;
+    while (this.#requests.at(next)?.type === CLIENT.sync) this.#requests.splice(next, 1);
+    this.#isCopying = this.#requests.at(next)?.type !== CLIENT.copyDone;
     if (!this.#isCopying) this.#requests.splice(next, 1);
   }
 
   #readTag(type: string, body: Buffer): Outcome | undefined {
-    const tag = type === 'C' ? body.toString().slice(0, -1) : UNTAGGED[type];
+    const tag = type === SERVER.commandComplete ? body.toString().slice(0, -1) : UNTAGGED[type];
     return tag === undefined ? undefined : readCommandTag(tag, this.#firstRow);
   }
 
@@ -179,15 +199,20 @@ export class PostgresFraming implements Framing {
     );
   }
 
-  /** @param current the first request that was not answered in full */
+  /**
+   * Handles ReadyForQuery, which ends a batch of requests. Returns a reply for each statement of the batch. Only the
+   * last reply can commit, because the batch commits at its end.
+   *
+   * @param current the first request without a complete response. If it has an outcome, it is a query or has failed.
+   */
   #finish(current: Request | undefined, isInside: boolean): FramedReply[] {
     this.isInTransaction = isInside;
     this.#server.checksum &&= 0;
     // The end of the login belongs to no request.
-    if (current === undefined || (current.type !== 'S' && current.outcome === undefined)) return [];
+    if (current === undefined || (current.type !== CLIENT.sync && current.outcome === undefined)) return [];
     const end = AWAITS_READY.includes(current.type)
       ? this.#answered
-      : this.#requests.findIndex(({ type }, at) => at > this.#answered && type === 'S');
+      : this.#requests.findIndex(({ type }, at) => at > this.#answered && type === CLIENT.sync);
     const batch = this.#requests.splice(0, end + 1);
     const statements = batch.filter(({ sql }) => sql !== undefined);
     // A Parse or a Bind fails on behalf of the next statement, and a Sync on behalf of the last.
@@ -198,26 +223,18 @@ export class PostgresFraming implements Framing {
     // A portal ends with its transaction.
     if (!isInside && this.#requests.length === 0) this.#portals.clear();
     const texts = statements.flatMap(({ sql }) => sql ?? []);
-    const verdict = this.#writes.judge(texts, this.#outcomes.splice(0), isInside);
-    const otherwise = current.outcome === undefined ? readCommandTag('ok') : withoutReply('skipped');
-    return statements.map(({ outcome = otherwise, checksum }, at) => ({
+    const effect = this.#writes.judge(texts, this.#outcomes.splice(0), isInside);
+    const defaultOutcome = current.outcome === undefined ? readCommandTag('ok') : withoutReply('skipped');
+    return statements.map(({ outcome = defaultOutcome, checksum }, at) => ({
       ...outcome,
       checksum,
-      ...(at === statements.length - 1 ? verdict : { isCommit: false }),
+      ...(at === statements.length - 1 ? effect : { isCommit: false }),
     }));
   }
 }
 
-/** A startup message has names and values in turn. The database is named after the user by default. */
-function readDatabase(body: Buffer): string | undefined {
-  const strings = body.toString('utf8', 4).split('\0');
-  const find = (name: string): string | undefined =>
-    strings.find((_, at) => at % 2 === 1 && strings[at - 1] === name);
-  return find('database') ?? find('user');
-}
-
 /** A statement or a portal that was made in SQL, with PREPARE or DECLARE. Any of its values may be a secret. */
-function byName(name: string): Sql {
+function createUnknownSql(name: string): Sql {
   return {
     ...label(name),
     reading: { kind: 'write', isPartial: true },

@@ -19,7 +19,7 @@ export function initializeOnce(executable: string, inputs: unknown, initialize: 
   return deserialize(buildOnce(key, () => serialize(initialize()))) as Snapshot;
 }
 
-/** A cached cluster does not start once its locale is gone, and would sort unlike a process once it is installed. */
+/** The installed locales are a part of the key, because they decide which locale `initdb` picks for the cluster. */
 function describeLocales(): string {
   return String(spawnSync('locale', ['-a']).stdout);
 }

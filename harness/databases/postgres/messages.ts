@@ -12,7 +12,7 @@ const STARTUP_BYTES_MAX = 10_000;
 export class Messages {
   /** The client's first messages have no type. */
   hasTypes: boolean;
-  /** Of the whole data rows since it was set to 0. */
+  /** The CRC-32 of all data rows since the caller set this to 0. Undefined turns checksums off. */
   checksum: number | undefined;
   #buffer: Buffer = Buffer.alloc(0);
   /** The beginning of a long message, and how many of its bytes are still to come. */
@@ -75,6 +75,12 @@ function shortenFloat4(value: number): number {
   return Math.fround(short) === value ? short : value;
 }
 
+/** Finds a parameter in the body of a startup message, which has the protocol's version, and then names and values. */
+export function findStartupParameter(body: Buffer, name: string): string | undefined {
+  const strings = body.toString('utf8', 4).split('\0');
+  return strings.find((_, at) => at % 2 === 1 && strings[at - 1] === name);
+}
+
 /** Reads a count and that many integers of this size, as far as the body was kept. */
 export function readIntegers(body: Buffer, start: number, size: number): number[] {
   const count = start + 2 <= body.length ? body.readUInt16BE(start) : 0;
@@ -94,7 +100,8 @@ export function readValues(body: Buffer, start: number, binaryTypes: readonly nu
     const length = body.readInt32BE(at);
     const bytes = body.subarray(at + 4, at + 4 + length);
     const [size, decode] = BINARY_TYPES[binaryTypes[values.length]] ?? [];
-    values.push(length < 0 ? 'null' : bytes.length === size ? String(decode?.(bytes)) : showValue(bytes));
+    if (length < 0) values.push('null');
+    else values.push(bytes.length === size ? String(decode?.(bytes)) : showValue(bytes));
     at += 4 + Math.max(0, length);
   }
   return values;

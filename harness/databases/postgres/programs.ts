@@ -40,7 +40,7 @@ const LONG_OPTIONS =
     ' ',
   );
 /** The parameters, and the variables without their PG, that name a server or ask for what splitbrain's lacks. */
-const PLACE = /^(?:host|port|service$|ssl|gss|require|channel_?binding)/i;
+const CONNECTION_PARAMETER = /^(?:host|port|service$|ssl|gss|require|channel_?binding)/i;
 const VARIABLES = {
   user: 'PGUSER',
   password: 'PGPASSWORD',
@@ -52,10 +52,12 @@ const VARIABLES = {
 const URI = /^postgres(?:ql)?:\/\/(?:([^@/:]*)(?::([^@/]*))?@)?[^/?]*?(?::(\d*))?(?:\/([^?]*))?(?:\?(.*))?$/s;
 const PARAMETER = /([^\s=]+)\s*=\s*(?:'((?:\\.|[^'\\])*)'|((?:\\.|[^\s\\])*))/gs;
 
+const OPERAND = '';
+
 type Parameters = Partial<Record<string, string>>;
 
 interface Argument {
-  /** The letter or the full name of an option with a value. Empty for an operand. */
+  /** The letter or the full name of an option with a value, or `OPERAND`. Absent for any other option. */
   readonly name?: string;
   /** The words, the last of which ends with the value. */
   readonly words: readonly string[];
@@ -64,14 +66,14 @@ interface Argument {
 
 export function rewritePostgres(program: string, call: Call, choosePort: ChoosePort): Call {
   const given = readArguments(program, call.args);
-  const strings = given.map(({ name, value }) => {
+  const connectionStrings = given.map(({ name, value }) => {
     const isDatabase =
-      name === '' ? !HAS_OTHER_OPERAND.test(program) : /^(?:d|dbname|maint.*)$/.test(name ?? '');
+      name === OPERAND ? !HAS_OTHER_OPERAND.test(program) : /^(?:d|dbname|maint.*)$/.test(name ?? '');
     return isDatabase ? parseConnectionString(value) : undefined;
   });
   // pgbench and vacuumdb read a connection string from this variable too.
   const inVariable = parseConnectionString(call.env['PGDATABASE'] ?? '');
-  const inArguments = strings.findLast(Boolean);
+  const inArguments = connectionStrings.findLast(Boolean);
   const service = inArguments?.['service'] ?? inVariable?.['service'] ?? call.env['PGSERVICE'];
   const defaults = { ...(service && readService(service, call.env)), ...inVariable };
 
@@ -80,20 +82,31 @@ export function rewritePostgres(program: string, call: Call, choosePort: ChooseP
   const portOption = given.findLast(({ name }) => name === 'p' || name === 'port');
   const port = String(choosePort(inArguments?.['port'] ?? portOption?.value ?? env['PGPORT']));
   for (const name of Object.keys(env))
-    if (name.startsWith('PG') && PLACE.test(name.slice(2))) env[name] = undefined;
+    if (name.startsWith('PG') && CONNECTION_PARAMETER.test(name.slice(2))) env[name] = undefined;
 
-  const args = given.flatMap(({ name = '', words, value }, at) => {
-    const head = words[words.length - 1].slice(0, words[words.length - 1].length - value.length);
-    // The flags before the letter stay, as in -Xqh.
-    if (/^[hHp]$/.test(name)) return (words.length > 1 ? words[0] : head).slice(0, -1).match(/^-.+/) ?? [];
-    if (/^(?:host|port|cluster)$/.test(name)) return [];
-    const parameters = strings[at];
-    return parameters ? [...words.slice(0, -1), head + formatConnectionString(parameters, port)] : words;
-  });
+  const args = given.flatMap((argument, at) => rewriteArgument(argument, connectionStrings[at], port));
   return { args, env: { ...env, PGHOST: '127.0.0.1', PGPORT: port, PGSSLMODE: 'disable' } };
 }
 
-/** As getopt_long does, which also accepts the beginning of a long name. */
+/** Removes an option that names the server, and points a connection string at the port. */
+function rewriteArgument(
+  { name = '', words, value }: Argument,
+  connectionString: Parameters | undefined,
+  port: string,
+): readonly string[] {
+  const lastWord = words[words.length - 1];
+  const beforeValue = lastWord.slice(0, lastWord.length - value.length);
+  if (/^[hHp]$/.test(name)) {
+    // Flags that share the word with the option stay: `-Xqh` becomes `-Xq`.
+    const otherFlags = (words.length > 1 ? words[0] : beforeValue).slice(0, -1);
+    return otherFlags.length > 1 ? [otherFlags] : [];
+  }
+  if (/^(?:host|port|cluster)$/.test(name)) return [];
+  if (connectionString === undefined) return words;
+  return [...words.slice(0, -1), beforeValue + formatConnectionString(connectionString, port)];
+}
+
+/** Splits the arguments as getopt_long does, which also accepts the beginning of a long name. */
 function readArguments(program: string, args: readonly string[]): Argument[] {
   const short = new RegExp(`^-(?!-).*?([hpU${POSTGRES_CLIENTS[program]}])(.+)?$`, 's');
   const found: Argument[] = [];
@@ -106,7 +119,7 @@ function readArguments(program: string, args: readonly string[]): Argument[] {
     const name = long ? LONG_OPTIONS.find((option) => option.startsWith(long[1])) : start;
     // Before version 17, pgbench's -d has no value.
     const isFlag = name === undefined || (word === '-d' && rest.at(0)?.startsWith('-'));
-    if (hasOptionsEnded || !word.startsWith('-')) found.push({ name: '', words: [word], value: word });
+    if (hasOptionsEnded || !word.startsWith('-')) found.push({ name: OPERAND, words: [word], value: word });
     else if (isFlag) found.push({ words: [word], value: '' });
     else if (attached !== undefined) found.push({ name, words: [word], value: attached });
     else found.push({ name, value: rest.at(0) ?? '', words: [word, ...rest.splice(0, 1)] });
@@ -134,7 +147,7 @@ function parseConnectionString(text: string): Parameters | undefined {
 
 function formatConnectionString(parameters: Parameters, port: string): string {
   const kept = Object.entries(parameters)
-    .filter(([key]) => !PLACE.test(key))
+    .filter(([key]) => !CONNECTION_PARAMETER.test(key))
     .map(([key, value = '']) => `${key}='${value.replaceAll(/['\\]/g, String.raw`\$&`)}'`);
   return [...kept, `port=${port}`].join(' ');
 }

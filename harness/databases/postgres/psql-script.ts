@@ -23,7 +23,7 @@ const END_OF_ROWS = /\n\\\.\r?(?:\n|$)/g;
 const STANDARD_STRINGS = /^set\s+standard_conforming_strings\s*(?:=|to)\s*'?(on|off)/i;
 
 /** The statement that is being read. */
-interface Open {
+interface OpenStatement {
   readonly index: number;
   readonly first: string;
   previous: string;
@@ -37,12 +37,13 @@ interface Open {
 export function splitScript(script: string): ScriptPart[] {
   const parts: ScriptPart[] = [];
   const tokens = new RegExp(TOKEN, 'gi');
-  let open: Open | undefined;
+  let open: OpenStatement | undefined;
   let hasEscapes = false;
   for (let match; (match = tokens.exec(script)) !== null;) {
     const { index } = match;
     const token = match[0].toLowerCase();
-    const end = (tokens.lastIndex = findEnd(script, match[0], tokens.lastIndex, hasEscapes));
+    const end = findEnd(script, match[0], tokens.lastIndex, hasEscapes);
+    tokens.lastIndex = end;
     if (token === '\\') parts.push({ kind: 'command', text: script.slice(index, end).trim(), index });
     // The server must see a comment that never ends, or the rest of the script would be skipped silently.
     if (token === '\\' || token === '--' || (token === '/*' && end <= script.length)) continue;
@@ -64,12 +65,14 @@ export function splitScript(script: string): ScriptPart[] {
   return parts;
 }
 
-function endsStatement(open: Open, token: string): boolean {
+/** Updates the statement's nesting with its next token, and returns whether that token is its final semicolon. */
+function endsStatement(open: OpenStatement, token: string): boolean {
   const { first, previous } = open;
+  const isName = previous === '.' || (open.blocks > 0 && previous === 'as');
   open.previous = token;
   if (token === '(') open.brackets += 1;
   else if (token === ')') open.brackets -= 1;
-  else if (open.brackets > 0 || previous === '.' || (open.blocks > 0 && previous === 'as')) return false;
+  else if (open.brackets > 0 || isName) return false;
   else if (first === 'create' && previous === 'begin' && token === 'atomic') open.blocks += 1;
   else if (open.blocks > 0 && token === 'case') open.blocks += 1;
   else if (open.blocks > 0 && token === 'end') open.blocks -= 1;

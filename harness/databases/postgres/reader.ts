@@ -31,25 +31,26 @@ const POSTGRES_UNAVAILABLE = /^(?:08|40|53|55P03|57|58|XX)/;
 const POSTGRES_RAISED = /^P000[14]$/;
 const ABORTED_TRANSACTION = '25P02';
 
-interface Lessons {
+/** What one look leaves for the next. */
+interface NextLook {
   /** The tables to lock before the snapshot is taken. */
   tables?: readonly string[];
 }
 
-type Options = ReaderOptions & { readonly lessons: Lessons; readonly sessions: PostgresSessions };
+type Options = ReaderOptions & { readonly nextLook: NextLook; readonly sessions: PostgresSessions };
 
 export function createPostgresReaders(): Readers {
   const sessions = new PostgresSessions();
-  let lessons: Lessons = {};
+  let nextLook: NextLook = {};
   return {
-    create: (options) => new PostgresReader({ ...options, lessons, sessions }),
-    forget: () => (lessons = {}),
+    create: (options) => new PostgresReader({ ...options, nextLook, sessions }),
+    forget: () => (nextLook = {}),
     close: () => sessions.close(),
   };
 }
 
 class PostgresReader implements Reader {
-  /** Of the tables in the plans of the queries. */
+  /** The checksums of the tables in the plans of the queries. */
   readonly digests: string[] = [];
   /** What the queries have read, also through views and functions. `hasReplacedTable` finds them. */
   tables: readonly string[] | undefined;
@@ -94,7 +95,7 @@ class PostgresReader implements Reader {
     const tables = await this.#inspect<{ name: string; isLockable: boolean; isReplaced: boolean }>(query);
     if (tables.length > 0) this.tables = tables.flatMap(({ name }) => tokenizeSql(name).at(-1)?.word ?? []);
     if (!tables.some(({ isReplaced }) => isReplaced)) return false;
-    this.#options.lessons.tables = tables.flatMap(({ name, isLockable }) => (isLockable ? name : []));
+    this.#options.nextLook.tables = tables.flatMap(({ name, isLockable }) => (isLockable ? name : []));
     return true;
   }
 
@@ -103,7 +104,7 @@ class PostgresReader implements Reader {
     return (await this.#inspect<{ name: string }>({ text: EMPTY_TABLES })).map(({ name }) => name);
   }
 
-  /** Has no rows if an error in a query of the invariant has ended the transaction. */
+  /** Runs a query of the reader itself. Returns no rows if an error of the invariant has aborted the transaction. */
   async #inspect<Row extends pg.QueryResultRow>(query: pg.QueryConfig): Promise<Row[]> {
     try {
       return (await this.#send<Row>(query)).rows;
@@ -127,16 +128,17 @@ class PostgresReader implements Reader {
     return this.#inTurn(() => client.query<Row>(query)).catch((error: unknown) => {
       const { severity, code = '' } = error as Partial<pg.DatabaseError>;
       if (error instanceof TypeError || POSTGRES_RAISED.test(code)) throw error;
-      const isWrong = severity !== undefined && !POSTGRES_UNAVAILABLE.test(code);
-      throw new (isWrong ? UsageError : Unreachable)(messageOf(error), { cause: error });
+      const isInvalidQuery = severity !== undefined && !POSTGRES_UNAVAILABLE.test(code);
+      if (isInvalidQuery) throw new UsageError(messageOf(error), { cause: error });
+      throw new Unreachable(messageOf(error), { cause: error });
     });
   }
 
   #connect(): Promise<pg.Client> {
-    const { sessions, lessons } = this.#options;
-    const { tables = [] } = lessons;
+    const { sessions, nextLook } = this.#options;
+    const { tables = [] } = nextLook;
     // A later look must not lock them, because a table may be dropped.
-    lessons.tables = [];
+    nextLook.tables = [];
     const lock = tables.length === 0 ? '' : `; LOCK TABLE ${tables.join(', ')} IN ACCESS SHARE MODE`;
     const open: Open<pg.Client> = (address, timeoutMs, work) =>
       sessions.use(address, timeoutMs, async (client) => {

@@ -57,15 +57,15 @@ export function postgres(options: PostgresOptions = {}): System<'db'> {
   const file = findSetupFile(setup, postgres);
   const debianPackage = version === undefined ? 'postgresql' : `postgresql-${String(version).split('.')[0]}`;
   const find = (): string => findExecutable('postgres', debianPackage, listPostgresDirectories(), options);
-  const createArgs = (directory: string, followsImage: boolean) => (node: Placement<'db'>) => {
+  const createArgs = (directory: string, usesEntrypoint: boolean) => (node: Placement<'db'>) => {
     const { host, port } = hostAndPort(node.listen.db);
-    const all = Object.entries({ ...POSTGRES_SETTINGS, ...settings, listen_addresses: host, port });
+    const allSettings = Object.entries({ ...POSTGRES_SETTINGS, ...settings, listen_addresses: host, port });
     return [
       '-ec',
-      writeStartScript(locale, followsImage),
+      writeStartScript(locale, usesEntrypoint),
       'sh',
       directory,
-      ...all.flatMap(([name, value]) => ['-c', `${name}=${value}`]),
+      ...allSettings.flatMap(([name, value]) => ['-c', `${name}=${value}`]),
     ];
   };
   return {

@@ -26,19 +26,21 @@ export async function runSetup(
   const isText = typeof setup === 'string';
   const name = isText ? 'postgres: setup' : `postgres: setup: ${setup.file}`;
   const text = isText ? setup.replace(/^\ufeff/, '') : readSetupFile(setup.file, name, REMEDY);
-  // If even the first line ends so, Windows or git has changed all lines, also those inside values.
+  // If the first line ends in CRLF, Windows or git has converted all line ends, including those inside values.
   const script = /^[^\n]*\r\n/.test(text) ? text.replaceAll('\r\n', '\n') : text;
   const refuse = (line: number | undefined, problem: string): never => {
-    const place = line === undefined ? '' : `${isText ? ': line ' : ':'}${line}`;
+    const separator = isText ? ': line ' : ':';
+    const place = line === undefined ? '' : `${separator}${line}`;
     throw new UsageError(`${name}${place}: ${problem}`);
   };
   const connect: Connect = (work) => withPostgres(address, timeoutMs, work);
   const parts = splitScript(script);
-  if (isText && parts.every(({ kind, rows }) => kind === 'statement' && rows === undefined)) {
+  const isPlainSql = isText && parts.every(({ kind, rows }) => kind === 'statement' && rows === undefined);
+  if (isPlainSql) {
     const failure = (await connect((client) => send(client, { text }))) as Failure | undefined;
     if (failure === undefined) return;
     const line = failure.position === undefined ? undefined : findLine(text, { text, index: 0 }, failure);
-    // A dump has left nothing behind, and may only lack a role or a setting.
+    // The failed query was rolled back. A dump may only lack a role or a setting, so it is retried below.
     if (!isDump(script)) refuse(line, describe(failure));
   }
   if (!isText && parts.length === 0)
@@ -53,7 +55,7 @@ export async function runSetup(
   });
 }
 
-/** A dump names owners and grantees, but does not create them. Its session may have become a user who cannot. */
+/** Creates the roles that a dump names but does not create. That takes a new connection, which is a superuser's. */
 async function sendWithRoles(
   client: pg.Client,
   statement: ScriptPart,

@@ -50,12 +50,12 @@ function install(
       : // The statistics depend on the timing of the migration, and would decide when autovacuum runs.
         new Map(data.read(join(initialData, 'pg'))).set('pg_stat', new Map());
   const version = Number((template.get('PG_VERSION') as Buffer).toString());
-  const all = {
+  const allSettings = {
     ...DEFAULTS,
     ...settings,
     ...FIXED,
     ...(version >= 18 && { io_method: 'sync' }),
   };
-  const args = Object.entries(all).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
+  const args = Object.entries(allSettings).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
   return { args: ['-D', site.dataPath, ...args], data, template };
 }

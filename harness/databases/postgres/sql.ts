@@ -47,7 +47,9 @@ function parse(sql: string, isCut: boolean): Sql {
     reading,
     slots,
     ...(values.length > 0 && { names }),
-    secrets: values.flatMap(({ literal = '', names: own }) => (isSecret(own, literal) ? literal : [])),
+    secrets: values.flatMap(({ literal = '', names: valueNames }) =>
+      isSecret(valueNames, literal) ? literal : [],
+    ),
   };
 }
 

@@ -1,16 +1,16 @@
 /**
  * How PostgreSQL gets its first data and starts. An image that follows the official one does both itself, with its own
  * locale and its scripts in /docker-entrypoint-initdb.d. Any other server gets the official image's locale: from the C
- * library if the machine has it there, and otherwise from ICU. `initdb` knows best what is there, so it is tried.
+ * library if the machine has it there, and otherwise from ICU. The script tries `initdb` with each in turn.
  */
 import { z } from 'zod';
 
-const NO_LOCALE = "expected a locale in UTF-8, such as 'sv_SE.utf8', or 'C'";
+const INVALID_LOCALE = "expected a locale in UTF-8, such as 'sv_SE.utf8', or 'C'";
 /** ICU would take an unknown language, and sort by its default. The name becomes a part of a shell script. */
 export const LOCALE = z
-  .string(NO_LOCALE)
-  .regex(/^(C|[a-z]{2,3}_[A-Z]{2})(\.(utf|UTF)-?8)?$/, { error: NO_LOCALE, abort: true })
-  .refine((name) => name.startsWith('C') || isKnownLanguage(name.split('_')[0]), NO_LOCALE);
+  .string(INVALID_LOCALE)
+  .regex(/^(C|[a-z]{2,3}_[A-Z]{2})(\.(utf|UTF)-?8)?$/, { error: INVALID_LOCALE, abort: true })
+  .refine((name) => name.startsWith('C') || isKnownLanguage(name.split('_')[0]), INVALID_LOCALE);
 
 const FLAGS = ['--no-sync', '--wal-segsize=1', '--auth=trust', '--username=postgres', '--encoding=UTF8'];
 /** glibc first compares without spaces, punctuation and symbols: `ab` precedes `a c`. ICU must be told to. */
@@ -35,16 +35,17 @@ function listLocaleFlags(locale: string): string[][] {
 
 /** The flags of each attempt. ICU needs PostgreSQL 15, so an older server may get `C`, unless the user has chosen. */
 export function listInitdbAttempts(locale: string | undefined): string[][] {
-  const ways = locale === undefined ? ['en_US', 'C'].flatMap(listLocaleFlags) : listLocaleFlags(locale);
-  return ways.map((flags) => [...FLAGS, ...flags]);
+  const localeFlags =
+    locale === undefined ? ['en_US', 'C'].flatMap(listLocaleFlags) : listLocaleFlags(locale);
+  return localeFlags.map((flags) => [...FLAGS, ...flags]);
 }
 
 /** A script for `sh -e`. Its arguments are the directory of the programs, if known, and then those of the server. */
-export function writeStartScript(locale: string | undefined, followsImage: boolean): string {
+export function writeStartScript(locale: string | undefined, usesEntrypoint: boolean): string {
   return `
     PATH=$1:$PATH:$(echo /usr/lib/postgresql/*/bin); shift; cd "\${PGDATA%/*}"
     rm -f "$PGDATA/postmaster.pid"
-    ${followsImage ? writeHandover(locale) : ''}
+    ${usesEntrypoint ? writeEntrypointCall(locale) : ''}
     ${writeInitScript(locale)}
     exec postgres -c unix_socket_directories= "$@"`;
 }
@@ -62,7 +63,7 @@ export function writeInitScript(locale: string | undefined): string {
 }
 
 /** Other images have a docker-entrypoint.sh too, such as that of Node.js. Only PostgreSQL's have the directory. */
-function writeHandover(locale: string | undefined): string {
+function writeEntrypointCall(locale: string | undefined): string {
   const [libc = '', icu = libc] = (locale === undefined ? [] : listLocaleFlags(locale)).map((flags) =>
     flags.join(' '),
   );

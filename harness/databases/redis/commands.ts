@@ -1,28 +1,39 @@
-/** What a command of Redis means to the proxy: whether it writes, its keys, and its secret words. */
+/**
+ * Classifies Redis commands for the proxy: whether a command writes, which keys it uses, and which of its arguments are
+ * secret. The server's catalog (the reply to COMMAND) says which commands write. The patterns below fill its gaps, and
+ * replace it for stored statements and until it has been read.
+ */
 import { HIDDEN, hidePasswords, isSecret, namesSecret } from '../../base/passwords.ts';
 import type { Action, Reading, Reply, StatementKind, Traits } from '../../history/external/statement.ts';
 import { type Effect, type Effects, type Framed, TEXT_MAX, readCommandTraits } from '../framing.ts';
 
 /** Commands whose arguments can include a password that has no name. */
-const LOGINS = /^(?:AUTH|HELLO|ACL|CONFIG|MIGRATE)$/;
-/** Commands with names and values in turn, by the position of the first value among their arguments. */
-const FIRST_VALUE: Readonly<Partial<Record<string, number>>> = { MSET: 1, MSETNX: 1, HSET: 2, HMSET: 2 };
+const PASSWORD_COMMANDS = /^(?:AUTH|HELLO|ACL|CONFIG|MIGRATE)$/;
+/** Commands whose arguments alternate between names and values, with the position of the first value. */
+const FIRST_VALUE_POSITION: Readonly<Partial<Record<string, number>>> = {
+  MSET: 1,
+  MSETNX: 1,
+  HSET: 2,
+  HMSET: 2,
+};
+const UNKNOWN_COLUMN = '';
 const JSON_VALUE = /^\[?\{"/;
 /** These change no data, although the server's catalog does not say so. */
-const SESSION =
+const SESSION_COMMANDS =
   /^(?:PING|INFO|CLIENT|SELECT|AUTH|HELLO|SCRIPT|(?:UN)?WATCH|MULTI|DISCARD|.?(?:UN)?SUBSCRIBE)$/;
-/** Stands in for the catalog. Any other command counts as a write, and so may those that match `UNLIKE_READS`. */
-const LIKE_READS =
+/** Without the catalog, a command counts as a write unless its name matches this. */
+const READ_NAMES =
   /^(?:.?GET(?:ALL|RANGE)?|HMGET|EXISTS|P?TTL|TYPE|KEYS|.*(?:LEN|CARD|SCAN|RANGE\w*|MEMBERS?|SCORE|_RO))$/;
-const UNLIKE_READS = /REM|SET|STORE/;
-/** With the reply nil, these have found nothing to take. An idle worker sends them all the time. */
-const TAKES = /POP|MOVE|^XREADGROUP$/;
-/** With the reply 0, these have changed nothing. */
-const COUNTS_CHANGES = /^(?:(?!H?GETDEL)\w*(?:DEL|UNLINK|REM|NX)|SADD)$/;
-/** An idle worker stays in one of these for as long as it likes. */
+/** Some writes match `READ_NAMES` too, such as ZREMRANGEBYSCORE and ZRANGESTORE. Their names contain one of these. */
+const WRITE_WORDS = /REM|SET|STORE/;
+/** These remove an item from a queue. The reply nil means that the queue was empty, and nothing has changed. */
+const DEQUEUE_COMMANDS = /POP|MOVE|^XREADGROUP$/;
+/** These reply with the number of their changes. */
+const COUNTING_WRITES = /^(?:(?!H?GETDEL)\w*(?:DEL|UNLINK|REM|NX)|SADD)$/;
+/** These wait on the server until a queue has an item, or until their timeout. */
 const BLOCKING = /^(?:B[LRZ]M?(?:POP|MOVE)|XREAD.* BLOCK )/i;
 export const SCRIPTS = /^(?:EVAL|EVALSHA|FCALL)$/;
-const CONTROLS: Readonly<Partial<Record<string, StatementKind>>> = {
+const TRANSACTION_COMMANDS: Readonly<Partial<Record<string, StatementKind>>> = {
   MULTI: 'begin',
   EXEC: 'commit',
   DISCARD: 'rollback',
@@ -32,15 +43,15 @@ const ACTIONS = [
   [/^(?:[LR]PUSHX?|[SXZ]ADD)$/, 'insert'],
   [/DEL|UNLINK|REM|POP/, 'delete'],
 ] as const;
-/** Which arguments are keys, for the commands that have more than the first. */
-const KEYS: readonly (readonly [RegExp, (at: number, count: number) => boolean])[] = [
+/** For commands with several keys: whether the argument at a position is a key. By default, only the first one is. */
+const KEY_POSITIONS: readonly (readonly [RegExp, (at: number, count: number) => boolean])[] = [
   [/^(?:MGET|DEL|UNLINK|EXISTS|TOUCH|PF(?:COUNT|MERGE)|S(?:INTER|UNION|DIFF)(?:STORE)?)$/, () => true],
   [/^MSET(?:NX)?$/, (at) => at % 2 === 0],
   [/^(?:RENAME(?:NX)?|COPY|(?:B?L|S)MOVE|B?RPOPLPUSH)$/, (at) => at < 2],
   [/^B(?:[LR]POP|ZPOPM..)$/, (at, count) => at < count - 1],
 ];
-/** These use keys that they do not name, or name them among other words. */
-const UNLISTED = [
+/** These use keys that they do not name, or name them at positions that depend on their options. */
+const COMMANDS_WITH_UNKNOWN_KEYS = [
   /^(?:KEYS|SCAN|RANDOMKEY|DBSIZE|FLUSH|SWAPDB|MOVE|SORT|BITOP|OBJECT|X(?:READ|GROUP|INFO)|Z(?:INTER|UNION|DIFF))/,
   /MPOP|STORE|INTERCARD|_RO$/,
 ];
@@ -48,45 +59,64 @@ const UNLISTED = [
 export interface Command {
   /** In upper case. */
   readonly name: string;
-  /** The first of its arguments, and the number of all. */
+  /** The first arguments. The parser drops the rest of a long command. */
   readonly words: readonly string[];
+  /** The number of all arguments, including the dropped ones. */
   readonly count: number;
 }
 
-/** What a command that has succeeded has done to the data. */
-export function findEffect({ name, words }: Command, isNil: boolean, effects: Effects | undefined): Effect {
-  if (SESSION.test(name)) return { isCommit: false };
-  if (effects === undefined) {
-    const isCommit = !LIKE_READS.test(name);
-    return { isCommit, doubt: !isCommit && UNLIKE_READS.test(name) ? name : undefined };
+/**
+ * Decides whether a successful command has changed data. If that is uncertain, `doubt` names the command.
+ *
+ * @param isNil whether the reply was nil
+ */
+export function findEffect({ name, words }: Command, isNil: boolean, catalog: Effects | undefined): Effect {
+  if (SESSION_COMMANDS.test(name)) return { isCommit: false };
+  if (catalog === undefined) {
+    if (!READ_NAMES.test(name)) return { isCommit: true, doubt: undefined };
+    return { isCommit: false, doubt: WRITE_WORDS.test(name) ? name : undefined };
   }
-  const effect = effects.get(`${name}|${words.at(0)}`.toLowerCase()) ?? effects.get(name.toLowerCase());
-  if (effect !== undefined) return { isCommit: effect === 'write' && !(isNil && TAKES.test(name)) };
-  return { isCommit: false, doubt: SCRIPTS.test(name) ? `${name} ${words.at(0)}` : name };
+  // The catalog lists subcommands as `object|encoding`.
+  const effect = catalog.get(`${name}|${words.at(0)}`.toLowerCase()) ?? catalog.get(name.toLowerCase());
+  if (effect === undefined)
+    return { isCommit: false, doubt: SCRIPTS.test(name) ? `${name} ${words.at(0)}` : name };
+  const foundEmptyQueue = isNil && DEQUEUE_COMMANDS.test(name);
+  return { isCommit: effect === 'write' && !foundEmptyQueue };
 }
 
-/** Takes the first values of a reply that is not an error. */
+/**
+ * Interprets a reply that is not an error.
+ *
+ * @param strings the first values of the reply
+ * @param isShown whether those values may be recorded, because they cannot be secrets
+ */
 export function readReply(
-  { name, words }: Omit<Command, 'count'>,
+  command: Omit<Command, 'count'>,
   strings: readonly string[],
   isShown: boolean,
 ): Reply {
-  const whole = strings.join(' ');
-  if (name === 'EXEC' && whole === 'nil') return { status: 'rolled back', rows: 0 };
+  const text = strings.join(' ');
+  if (command.name === 'EXEC' && text === 'nil') return { status: 'rolled back', rows: 0 };
   const values = strings.filter((value) => value !== 'OK');
-  const isOnlyAcknowledged = strings.length > 0 && values.length === 0;
-  // With GET, the nil is the old value.
-  const isPlainSet = name === 'SET' && !words.slice(2).some((word) => /^get$/i.test(word));
-  const isNoOpIfNil = isPlainSet || TAKES.test(name) || name === 'GETDEL';
+  const isOnlyOk = strings.length > 0 && values.length === 0;
   return {
     status: 'ok',
-    rows: isOnlyAcknowledged ? undefined : values.filter((value) => !/^(?:0|nil)$/.test(value)).length,
-    isNoOp: whole === 'nil' ? isNoOpIfNil : whole === '0' && COUNTS_CHANGES.test(name),
+    rows: isOnlyOk ? undefined : values.filter((value) => value !== '0' && value !== 'nil').length,
+    isNoOp: hasChangedNothing(command, text),
     values: isShown ? values : undefined,
   };
 }
 
-/** @param script names a script by its digest */
+/** Whether the reply shows that a write had no effect, as when SET … NX finds that its key exists. */
+function hasChangedNothing({ name, words }: Omit<Command, 'count'>, reply: string): boolean {
+  if (reply === '0') return COUNTING_WRITES.test(name);
+  if (reply !== 'nil') return false;
+  // SET … GET replies with the old value, so its nil does not mean that the write was skipped.
+  if (name === 'SET') return !words.slice(2).some((word) => /^get$/i.test(word));
+  return name === 'GETDEL' || DEQUEUE_COMMANDS.test(name);
+}
+
+/** @param script `EVALSHA` and the script's digest, if the command runs a script */
 export function readTraits(text: string, script: string | undefined): Traits {
   if (script !== undefined) return { template: script, verb: 'script' };
   // Most blocking commands end with their timeout in seconds, and 0 means none.
@@ -102,47 +132,68 @@ export function readTraits(text: string, script: string | undefined): Traits {
 }
 
 export function frameCommand(command: Command): Framed {
-  const shown = hideWords(command);
+  const shown = hideSecretArguments(command);
   return {
     text: [command.name, ...shown].join(' ').slice(0, TEXT_MAX),
     reading: readCommand(command, shown),
   };
 }
 
-/** @param shown the words without secrets */
-export function readCommand({ name, words, count }: Command, shown: readonly string[]): Reading {
-  if (name in CONTROLS || SESSION.test(name) || LOGINS.test(name)) return { kind: CONTROLS[name] ?? 'other' };
-  const isRead = LIKE_READS.test(name) && !UNLIKE_READS.test(name);
-  const action: Action = isRead ? 'read' : (ACTIONS.find(([names]) => names.test(name))?.[1] ?? 'update');
-  const isScript = SCRIPTS.test(name);
-  const isKey = KEYS.find(([names]) => names.test(name))?.[1];
-  const isUnlisted = isScript || (isKey === undefined && UNLISTED.some((names) => names.test(name)));
-  const firstKey = name.startsWith('XREAD') ? words.findIndex((word) => /^streams$/i.test(word)) + 1 : 0;
-  // A script that declares no keys may have them among its other arguments.
-  const keys = isScript
-    ? shown.slice(2, 2 + (Number(words[1]) || Infinity))
-    : shown.filter((_, at) => isKey?.(at, count) ?? at === firstKey);
-  const isHash = name.startsWith('H') && shown.length > 1;
-  return {
-    kind: isRead ? 'read' : 'write',
+/** @param shown the command's arguments, with their secrets hidden */
+export function readCommand(command: Command, shown: readonly string[]): Reading {
+  const { name } = command;
+  if (name in TRANSACTION_COMMANDS || SESSION_COMMANDS.test(name) || PASSWORD_COMMANDS.test(name))
+    return { kind: TRANSACTION_COMMANDS[name] ?? 'other' };
+  const action = findAction(name);
+  const { keys, isPartial } = findKeys(command, shown);
+  const reading: { -readonly [Field in keyof Reading]: Reading[Field] } = {
+    kind: action === 'read' ? 'read' : 'write',
     tables: keys.map((key) => [action, key]),
-    ...((isUnlisted || (isKey !== undefined && count > words.length)) && { isPartial: true }),
-    ...((isHash || action !== 'update') && {
-      picks: isHash ? { field: [shown[1]] } : { '': shown.slice(1) },
-    }),
-    ...(/^H?SET$/.test(name) && { sets: { '': shown.slice(isHash ? 2 : 1) } }),
   };
+  if (isPartial) reading.isPartial = true;
+  // A key counts as a table. Its rows are the fields of a hash, or the members of a list or a set.
+  const hasField = name.startsWith('H') && shown.length > 1;
+  if (hasField) reading.picks = { field: [shown[1]] };
+  else if (action !== 'update') reading.picks = { [UNKNOWN_COLUMN]: shown.slice(1) };
+  if (name === 'SET' || name === 'HSET') reading.sets = { [UNKNOWN_COLUMN]: shown.slice(hasField ? 2 : 1) };
+  return reading;
+}
+
+function findAction(name: string): Action {
+  if (READ_NAMES.test(name) && !WRITE_WORDS.test(name)) return 'read';
+  return ACTIONS.find(([names]) => names.test(name))?.[1] ?? 'update';
+}
+
+/** `isPartial` says that the command may also use keys that are not listed. */
+function findKeys(
+  { name, words, count }: Command,
+  shown: readonly string[],
+): { keys: readonly string[]; isPartial: boolean } {
+  if (SCRIPTS.test(name)) {
+    // The form is `EVAL script keyCount keys… args…`. A script that declares no keys may get them as arguments.
+    const keyCount = Number(words[1]);
+    return { keys: keyCount ? shown.slice(2, 2 + keyCount) : shown.slice(2), isPartial: true };
+  }
+  const isKey = KEY_POSITIONS.find(([names]) => names.test(name))?.[1];
+  if (isKey !== undefined)
+    return { keys: shown.filter((_, at) => isKey(at, count)), isPartial: count > words.length };
+  const keyAt = name.startsWith('XREAD') ? words.findIndex((word) => /^streams$/i.test(word)) + 1 : 0;
+  const isPartial = COMMANDS_WITH_UNKNOWN_KEYS.some((names) => names.test(name));
+  return { keys: shown.slice(keyAt, keyAt + 1), isPartial };
 }
 
 /** Whether the reply can be a secret. */
 export function mentionsSecret({ name, words }: Command): boolean {
-  return LOGINS.test(name) || words.some(namesSecret);
+  return PASSWORD_COMMANDS.test(name) || words.some(namesSecret);
 }
 
-/** A value has the name of its field and key. Where the command does not tell those, all earlier words count. */
-function hideWords({ name, words }: Command): string[] {
-  if (LOGINS.test(name)) return [HIDDEN];
-  const firstValue = FIRST_VALUE[name];
+/**
+ * Hides the arguments that are secrets. A secret is recognized by the names that it is stored under: its key and its
+ * field, as in `HSET user:1 password abc`. If the command's layout is unknown, all earlier arguments count as names.
+ */
+function hideSecretArguments({ name, words }: Command): string[] {
+  if (PASSWORD_COMMANDS.test(name)) return [HIDDEN];
+  const firstValue = FIRST_VALUE_POSITION[name];
   const listNames = (at: number): readonly string[] => {
     if (firstValue === undefined) return words.slice(0, at).filter((word) => !JSON_VALUE.test(word));
     const isValue = at >= firstValue && (at - firstValue) % 2 === 0;

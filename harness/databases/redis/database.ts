@@ -29,9 +29,9 @@ export const REDIS: DatabaseKind & { readonly simulation: ServerKind } = {
 
 /** A script, or PUBLISH, has neither flag. */
 function classify(commands: readonly Command[]): Catalog {
-  const all = commands.flatMap((command) => [command, ...(command[9] ?? [])]);
+  const withSubcommands = commands.flatMap((command) => [command, ...(command[9] ?? [])]);
   const list = (...marks: string[]): string[] =>
-    all.flatMap(({ 0: name, 2: flags, 6: categories = [] }) =>
+    withSubcommands.flatMap(({ 0: name, 2: flags, 6: categories = [] }) =>
       [...flags, ...categories].some((mark) => marks.includes(mark)) ? name.toLowerCase() : [],
     );
   return { reads: list('readonly', '@connection', '@admin'), writes: list('write') };

@@ -11,6 +11,7 @@ import {
   type FramedReply,
   type Framing,
   type GetEffects,
+  type Outcome,
   toFailure,
   withoutReply,
 } from '../framing.ts';
@@ -72,34 +73,24 @@ export class RedisFraming implements Framing {
       const command = this.#commands.at(0);
       if (!this.#isLastReply(value, command) || command === undefined) return replies;
       this.#commands.shift();
-      const isError = value.type === '-' || value.type === '!';
-      const effect = isError ? this.#fail(command, value) : this.#apply(command, value);
-      // As with PostgreSQL's rows, text that was read could be anybody's secret.
-      const { type, strings, checksum } = value;
-      const isPlain = type === '+' || isError || strings.every((one) => /^(?:-?\d{1,5}|nil|OK)$/.test(one));
-      const mayBeSecret = mentionsSecret(command) && type !== ':' && !/^(?:OK|QUEUED|nil)$/.test(strings[0]);
-      const isShown = isPlain && !mayBeSecret;
-      const words = isShown ? hidePasswords(strings.join(' ')) : '…';
-      // A status such as `+secret` is shown only with its passwords hidden.
-      const reply = readReply(command, isShown ? words.split(' ').filter(Boolean) : strings, isShown);
-      return [
-        ...replies,
-        { ...(isError ? toFailure(words) : { outcome: words, reply }), checksum, ...effect },
-      ];
+      const effect = isErrorReply(value) ? this.#fail(command, value) : this.#apply(command, value);
+      return [...replies, { ...describeReply(command, value), checksum: value.checksum, ...effect }];
     });
   }
 
-  /** Takes the first commands for as long as CLIENT REPLY keeps the server from responding. */
+  /** Removes the leading commands that get no reply, because of CLIENT REPLY OFF or SKIP. */
   #takeUnanswered(): FramedReply[] {
     const replies: FramedReply[] = [];
     for (const command of this.#commands) {
       const before = this.#replies;
-      const asked = this.#isOnlySubscriber || this.#state === 'queueing' ? undefined : readReplyMode(command);
-      if (asked === 'ON' || (command.name === 'RESET' && before === 'OFF')) break;
-      if (before === 'ON' && asked === undefined) break;
-      if (changesReplies(command) && asked === undefined) throw new RangeError('its effect is unknown');
+      const requestedMode =
+        this.#isOnlySubscriber || this.#state === 'queueing' ? undefined : readReplyMode(command);
+      if (requestedMode === 'ON' || (command.name === 'RESET' && before === 'OFF')) break;
+      if (before === 'ON' && requestedMode === undefined) break;
+      if (changesReplies(command) && requestedMode === undefined)
+        throw new RangeError('its effect is unknown');
       this.#apply(command, undefined);
-      this.#replies = before === 'OFF' ? before : (asked ?? 'ON');
+      this.#replies = before === 'OFF' ? before : (requestedMode ?? 'ON');
       replies.push({ ...withoutReply('missing'), ...NO_EFFECT });
     }
     this.#commands.splice(0, replies.length);
@@ -110,17 +101,20 @@ export class RedisFraming implements Framing {
   #isLastReply({ type, strings }: Value, command: Command | undefined): boolean {
     if (type === '+' && this.#isMonitor && MONITORED.test(strings[0])) return false;
     const kind = strings.at(0)?.toUpperCase() ?? '';
-    const isAsked = kind === command?.name && SUBSCRIPTION.test(kind);
-    const isPush = type === '>' || (type === '*' && (isAsked || (this.#isOnlySubscriber && kind !== 'PONG')));
+    const confirmsCommand = kind === command?.name && SUBSCRIPTION.test(kind);
+    const isPush =
+      type === '>' || (type === '*' && (confirmsCommand || (this.#isOnlySubscriber && kind !== 'PONG')));
     if (!isPush) return true;
     const prefix = SUBSCRIPTION.exec(kind)?.[1];
     if (prefix === undefined) return false;
     // The server counts channels and patterns together.
     const others = prefix === 'S' ? 0 : this.#subscriptions[prefix === 'P' ? '' : 'P'];
     this.#subscriptions[prefix] = Number(strings[2]) - others;
-    if (!isAsked) return false;
+    if (!confirmsCommand) return false;
+    // UNSUBSCRIBE without channels is confirmed once for each subscription, until none is left.
+    if (command.count > 0) this.#confirmed++;
     const isLast =
-      command.count === 0 ? this.#subscriptions[prefix] === 0 : ++this.#confirmed === command.count;
+      command.count === 0 ? this.#subscriptions[prefix] === 0 : this.#confirmed === command.count;
     if (isLast) this.#confirmed = 0;
     return isLast;
   }
@@ -132,7 +126,7 @@ export class RedisFraming implements Framing {
     return { isCommit: false, doubt: hasRun ? `${command.name} that failed` : undefined };
   }
 
-  /** @param reply undefined if the server keeps it to itself */
+  /** Updates the connection's state for a successful command. `reply` is undefined if CLIENT REPLY suppresses it. */
   #apply(command: Command, reply: Value | undefined): Effect {
     const { name } = command;
     const effects = this.#getEffects();
@@ -145,12 +139,17 @@ export class RedisFraming implements Framing {
       if (effects !== undefined)
         return combine(isNil ? [] : this.#queued.map((queued) => findEffect(queued, false, effects)));
     } else if (this.#state === 'queueing') this.#queued.push(command);
-    else if (name === 'MULTI') [this.#state, this.#queued] = ['queueing', []];
+    else if (name === 'MULTI') this.#beginMulti();
     else if (name === 'WATCH' || name === 'UNWATCH') this.#state = name === 'WATCH' ? 'watching' : 'outside';
     else if (name === 'HELLO') this.#isResp2 = reply?.type === '*';
     else if (name === 'MONITOR') this.#isMonitor = true;
     else if (readReplyMode(command) === 'ON') this.#replies = 'ON';
     return this.#state === 'queueing' ? NO_EFFECT : findEffect(command, isNil, effects);
+  }
+
+  #beginMulti(): void {
+    this.#state = 'queueing';
+    this.#queued = [];
   }
 
   #reset(): void {
@@ -162,9 +161,25 @@ export class RedisFraming implements Framing {
   }
 }
 
+const isErrorReply = ({ type }: Value): boolean => type === '-' || type === '!';
+
+/** Shows only statuses, errors and small numbers, because any stored text could be a secret. */
+function describeReply(command: Command, value: Value): Outcome {
+  const { type, strings } = value;
+  const isPlain =
+    type === '+' || isErrorReply(value) || strings.every((text) => /^(?:-?\d{1,5}|nil|OK)$/.test(text));
+  const mayBeSecret = mentionsSecret(command) && type !== ':' && !/^(?:OK|QUEUED|nil)$/.test(strings[0]);
+  const isShown = isPlain && !mayBeSecret;
+  const outcome = isShown ? hidePasswords(strings.join(' ')) : '…';
+  if (isErrorReply(value)) return toFailure(outcome);
+  // The shown values come from `outcome`, in which passwords are hidden.
+  const values = isShown ? outcome.split(' ').filter(Boolean) : strings;
+  return { outcome, reply: readReply(command, values, isShown) };
+}
+
 function readReplyMode({ name, words }: Command): 'ON' | 'OFF' | 'SKIP' | undefined {
-  const asked = name === 'CLIENT' ? words.join(' ').toUpperCase() : '';
-  return (['ON', 'OFF', 'SKIP'] as const).find((mode) => asked === `REPLY ${mode}`);
+  const requestedMode = name === 'CLIENT' ? words.join(' ').toUpperCase() : '';
+  return (['ON', 'OFF', 'SKIP'] as const).find((mode) => requestedMode === `REPLY ${mode}`);
 }
 
 /** In a transaction, or without replies, such a command makes the proxy lose track. It then sees only bytes. */

@@ -20,19 +20,20 @@ const READ_KEYS = `
       local kind = redis.call('TYPE', name).ok
       if kind ~= 'none' then
         local command = commands[kind] or {'DUMP'}
-        local content, lives = redis.call(command[1], name, unpack(command, 2)), {}
+        local content, fieldTtls = redis.call(command[1], name, unpack(command, 2)), {}
         for at = 1, kind == 'hash' and #content / 2 or 0 do
-          lives[at] = redis.pcall('HPTTL', name, 'FIELDS', 1, content[2 * at - 1])[1]
-          if not lives[at] then break end
+          fieldTtls[at] = redis.pcall('HPTTL', name, 'FIELDS', 1, content[2 * at - 1])[1]
+          if not fieldTtls[at] then break end
         end
         found[#found + 1] = { tonumber(database), name, kind, redis.call('PTTL', name), redis.call('DUMP', name),
-          content, lives }
+          content, fieldTtls }
       end
     end
   end
   return found`;
 const BATCH = 1000;
 
+/** One key, as `READ_KEYS` returns it. The last two items are its content, and the times to live of its fields. */
 type Found = [db: number, name: Buffer, type: Buffer, ttlMs: number, dump: Buffer, unknown, number[]];
 type Command = [name: string, ...args: (string | number | Buffer)[]];
 
@@ -56,7 +57,7 @@ export interface StoredKey extends Expiring {
 export const toBytes = (name: string): Buffer => Buffer.from(name, 'latin1');
 export const toName = (bytes: Buffer): string => bytes.toString('latin1');
 
-/** Those that exist. */
+/** Returns the keys with these names that exist, in any database. */
 export async function readKeys(client: Redis, names: readonly string[]): Promise<StoredKey[]> {
   const keys: StoredKey[] = [];
   for (let start = 0; start < names.length; start += BATCH) {
@@ -65,15 +66,15 @@ export async function readKeys(client: Redis, names: readonly string[]): Promise
     const toTime = (ttlMs = -1): number => (ttlMs === -1 ? Infinity : sentAt + ttlMs);
     const batch = names.slice(start, start + BATCH).map(toBytes);
     const found = (await client.callBuffer('EVAL', [READ_KEYS, 0, ...batch])) as Found[];
-    for (const [database, name, kind, ttlMs, dump, content, lives] of found) {
+    for (const [database, name, kind, ttlMs, dump, content, fieldTtls] of found) {
       const type = String(kind);
       const fields = listPairs(type === 'hash' ? (content as Buffer[]) : []).map(([id, value], at) => ({
         name: toName(id),
         value,
-        expiresAt: toTime(lives[at]),
+        expiresAt: toTime(fieldTtls[at]),
       }));
       const key = { database, name: toName(name), type, expiresAt: toTime(ttlMs), content, fields };
-      keys.push({ ...key, dump: lives.every((life) => life === -1) ? dump : undefined });
+      keys.push({ ...key, dump: fieldTtls.every((ttl) => ttl === -1) ? dump : undefined });
     }
   }
   return keys;
@@ -82,14 +83,14 @@ export async function readKeys(client: Redis, names: readonly string[]): Promise
 export const listExpiries = (key: StoredKey | undefined): number[] =>
   (key ? [key, ...key.fields] : []).map(({ expiresAt }) => expiresAt).filter(Number.isFinite);
 
-/** The key without the fields that had expired by that time. A hash ends with its last field. */
+/** Returns the key without the fields that had expired by that time, or undefined if nothing of it is left. */
 export function findAlive(key: StoredKey | undefined, time: number): StoredKey | undefined {
   if (key === undefined || key.expiresAt <= time) return undefined;
   const fields = key.fields.filter(({ expiresAt }) => expiresAt > time);
   return key.type === 'hash' && fields.length === 0 ? undefined : { ...key, fields };
 }
 
-/** Gives what was alive at the time `then` as long to live from `now` on. */
+/** Shifts the expiry times, so that the key and its fields have the same time to live `now` as they had `then`. */
 export function renew(key: StoredKey, then: number, now: number): StoredKey {
   const shift = <T extends Expiring>(part: T): T =>
     part.expiresAt > then ? { ...part, expiresAt: part.expiresAt + now - then } : part;
@@ -155,7 +156,7 @@ function toValue({ type, content, fields }: StoredKey): Json {
   }
 }
 
-/** JSON is taken apart, so that one timestamp in it does not turn the whole value into noise. */
+/** JSON is taken apart, so that one timestamp in it does not make the comparison ignore the whole value. */
 function decode(bytes: Buffer): Json {
   const text = toText(bytes);
   const isJson = /^(?:[[{]|-?\d+(?:\.\d*[1-9])?$)/.test(text) && tryParseJson(text) !== undefined;

@@ -3,7 +3,6 @@
  * keyspace events, that needs no setting which the application could see or overwrite.
  */
 import type { Redis } from 'ioredis';
-import { getOrInsert } from '../../base/collections.ts';
 import { equal } from '../../base/json.ts';
 import { asPromise, oneAtATime } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
@@ -42,7 +41,7 @@ class RedisLog implements ServiceLog {
   readonly #client: Redis;
   readonly #listener: Redis;
   readonly #inTurn = oneAtATime();
-  /** The copy, by `identify`. What has expired by itself stays there, with its past time. */
+  /** The copy, by `identify`. An expired key stays in it, so that an expiry does not look like a write. */
   readonly #copy = new Map<string, StoredKey>();
   /** The times at which keys of the copy, or their fields, expire. */
   readonly #expiries = new Map<StoredKey, number[]>();
@@ -74,7 +73,8 @@ class RedisLog implements ServiceLog {
         const [before, after] = [key, this.#copy.get(id)].map((state) =>
           keys.toRow(keys.findAlive(state, time)),
         );
-        const table = `${database === 0 ? '' : `db${database}.`}${toKeyPattern(keys.toText(keys.toBytes(name)))}`;
+        const prefix = database === 0 ? '' : `db${database}.`;
+        const table = prefix + toKeyPattern(keys.toText(keys.toBytes(name)));
         return equal(before, after)
           ? []
           : { kind: 'key', service: this.#service, table, key: ['key'], before, after };
@@ -88,11 +88,11 @@ class RedisLog implements ServiceLog {
       const isRenewed = (expiresAt: number): boolean => expiresAt > time && expiresAt < now + RENEW_WITHIN_MS;
       const earlier = this.#sumEntries(to);
       for (const [key, times] of this.#expiries)
-        if (times.some(isRenewed)) getOrInsert(earlier, identify(key), () => ({ ...key, key }));
+        if (times.some(isRenewed)) earlier.getOrInsert(identify(key), { ...key, key });
       await this.#write([...earlier.values()], time);
       this.#positions.length = to + 1;
       this.#entries.length = entries;
-      // The next undo must count from the times at which the key and its fields were to expire at first.
+      // Keeps the original expiry times, so that a second undo to this position gives the same times to live.
       for (const entry of earlier.values())
         if (keys.listExpiries(entry.key).some((expiresAt) => expiresAt > time)) this.#entries.push(entry);
     });
@@ -105,7 +105,8 @@ class RedisLog implements ServiceLog {
         key: this.#copy.get(id),
       }));
       const base = this.#positions[since].entries;
-      const [positions, entries] = [this.#positions.slice(since + 1), this.#entries.slice(base)];
+      const positions = this.#positions.slice(since + 1);
+      const entries = this.#entries.slice(base);
       return () =>
         this.#update('redo changes', async () => {
           await this.#write(present, time);
@@ -176,7 +177,7 @@ class RedisLog implements ServiceLog {
   #sumEntries(since: number): Map<string, Entry> {
     const earliest = new Map<string, Entry>();
     for (const entry of this.#entries.slice(this.#positions[since].entries))
-      getOrInsert(earliest, identify(entry), () => entry);
+      earliest.getOrInsert(identify(entry), entry);
     return earliest;
   }
 

@@ -14,14 +14,15 @@ export function rewriteRedis({ args, env }: Call, choosePort: ChoosePort): Call 
   if (options.includes('--cluster'))
     throw new Error('splitbrain cannot redirect --cluster, because it starts a single Redis');
   const kept: string[] = [];
-  let given: string | undefined;
-  let [login, database] = ['', ''];
+  let port: string | undefined;
+  let login = '';
+  let database = '';
   for (let word = options.shift(); word !== undefined; word = options.shift()) {
     const value = /^-[hpsu]$/.test(word) ? options.shift() : undefined;
     if (value === undefined && word !== '--tls') kept.push(word);
-    else if (word === '-p') given = value;
-    else if (word === '-u') [, login = '', given, database = ''] = URI.exec(value ?? '') ?? [];
+    else if (word === '-p') port = value;
+    else if (word === '-u') [, login = '', port, database = ''] = URI.exec(value ?? '') ?? [];
   }
-  const address = ['-u', `redis://${login}127.0.0.1:${choosePort(given)}${database}`];
+  const address = ['-u', `redis://${login}127.0.0.1:${choosePort(port)}${database}`];
   return { args: [...address, ...kept, ...args.slice(end)], env };
 }

@@ -28,7 +28,7 @@ export const REDIS_PROJECT: ProjectSupport = {
   acceptAnyLogin: () => () => logInAsDefault,
 };
 
-/** The user `default` has no password, and so accepts any. Drivers log in with their first bytes. */
+/** Rewrites the login in a connection's first bytes to the user `default`, which accepts any password. */
 function logInAsDefault(): LoginFilter {
   let isFirst = true;
   return {

@@ -6,7 +6,6 @@
  */
 import { inspect } from 'node:util';
 import type { Redis } from 'ioredis';
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { type Reader, type ReaderOptions, type Readers, Unreachable, connect } from '../reader.ts';
 import { withRedis } from './client.ts';
@@ -17,20 +16,21 @@ const REDIS_UNAVAILABLE = /^(?:LOADING|BUSY|MASTERDOWN|TRYAGAIN|CLUSTERDOWN|MISC
 type RedisCommand = readonly [name: string, ...words: (string | number)[]];
 type Prefetched = Map<string, [error: Error | null, reply: unknown][]>;
 
-interface Lessons {
+/** What one look leaves for the next. */
+interface NextLook {
   /** The commands that the invariant is likely to send again. */
   commands?: readonly RedisCommand[];
 }
 
-type Options = ReaderOptions & { readonly lessons: Lessons };
+type Options = ReaderOptions & { readonly nextLook: NextLook };
 
 export function createRedisReaders(): Readers {
-  let lessons: Lessons = {};
-  return { create: (options) => new RedisReader({ ...options, lessons }), forget: () => (lessons = {}) };
+  let nextLook: NextLook = {};
+  return { create: (options) => new RedisReader({ ...options, nextLook }), forget: () => (nextLook = {}) };
 }
 
 class RedisReader implements Reader {
-  /** Of the replies. */
+  /** The full text of each reply. */
   readonly digests: string[] = [];
   readonly #options: Options;
   readonly #commands: RedisCommand[] = [];
@@ -44,7 +44,7 @@ class RedisReader implements Reader {
   }
 
   get moments(): number {
-    // An invariant with a `MULTI` of its own has taken care of this.
+    // An invariant that sends `MULTI` itself is trusted to read atomically.
     return this.#hasSent('MULTI') ? 1 : this.#sentAlone + Number(this.#hasUsedPrefetched);
   }
 
@@ -82,7 +82,7 @@ class RedisReader implements Reader {
 
   remember(): void {
     const dependsOnConnection = ['MULTI', 'WATCH', 'SELECT'].some((name) => this.#hasSent(name));
-    this.#options.lessons.commands = dependsOnConnection ? [] : this.#commands;
+    this.#options.nextLook.commands = dependsOnConnection ? [] : this.#commands;
   }
 
   #hasSent(wanted: string): boolean {
@@ -90,14 +90,14 @@ class RedisReader implements Reader {
   }
 
   async #prefetch(): Promise<Prefetched> {
-    const { commands = [] } = this.#options.lessons;
+    const { commands = [] } = this.#options.nextLook;
     const prefetched: Prefetched = new Map();
     if (commands.length < 2) return prefetched;
     const calls = commands.map((command) => ['call', ...command]);
     // Redis refuses the whole transaction for one command that it does not know. They are then sent alone.
     const replies = await this.#use((client) => client.multi(calls).exec()).catch(() => null);
     for (const [at, reply] of (replies ?? []).entries())
-      getOrInsert(prefetched, JSON.stringify(commands[at]), () => []).push(reply);
+      prefetched.getOrInsert(JSON.stringify(commands[at]), []).push(reply);
     return prefetched;
   }
 
@@ -111,6 +111,6 @@ class RedisReader implements Reader {
 
 function classifyRedisError(error: unknown): Error {
   const message = messageOf(error);
-  const isWrong = (error as Error).name === 'ReplyError' && !REDIS_UNAVAILABLE.test(message);
-  return new (isWrong ? UsageError : Unreachable)(message, { cause: error });
+  const isInvalidCommand = (error as Error).name === 'ReplyError' && !REDIS_UNAVAILABLE.test(message);
+  return new (isInvalidCommand ? UsageError : Unreachable)(message, { cause: error });
 }

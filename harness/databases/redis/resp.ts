@@ -10,6 +10,9 @@ const LINE_MAX = 65_536;
 const AGGREGATES: Readonly<Partial<Record<string, number>>> = { '*': 1, '~': 1, '>': 1, '%': 2, '|': 2 };
 const BLOBS = '$=!';
 const SIMPLE = '+-:_,#(';
+const ATTRIBUTE = '|';
+const PUSH = '>';
+const NULL = '_';
 const INLINE_WORD = /"((?:\\.|[^"\\])*)"|'([^']*)'|\S+/g;
 
 export interface Value {
@@ -18,7 +21,7 @@ export interface Value {
   readonly size: number;
   /** Its first strings and numbers, at any depth. */
   readonly strings: string[];
-  /** Of all its bytes, if the caller has asked. */
+  /** The CRC-32 of all its bytes, if the caller has asked. */
   readonly checksum?: number | undefined;
   /** For `EVAL`: the SHA-1 of its script. */
   readonly digest?: string | undefined;
@@ -29,11 +32,11 @@ export class Values {
   #buffer: Buffer = Buffer.alloc(0);
   #value: Value | undefined;
   /** The number of scalars and aggregates that the current value still lacks. */
-  #lacking = 0;
+  #missingItems = 0;
   /** The same for an attribute, or for a push within a value. Neither counts as an item of what surrounds it. */
-  #aside = 0;
+  #ignoredItems = 0;
   /** Bytes of a long string that are still to come. */
-  #skipping = 0;
+  #bytesToSkip = 0;
   #checksum: number | undefined;
   #script: { readonly hash: Hash; left: number } | undefined;
 
@@ -46,17 +49,17 @@ export class Values {
     this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
     const values: Value[] = [];
     do {
-      const skipped = Math.min(this.#skipping, this.#buffer.length);
+      const skipped = Math.min(this.#bytesToSkip, this.#buffer.length);
       this.#hashScript(skipped);
       this.#advance(skipped);
-      this.#skipping -= skipped;
-      if (this.#value !== undefined && this.#lacking + this.#skipping === 0) {
+      this.#bytesToSkip -= skipped;
+      if (this.#value !== undefined && this.#missingItems + this.#bytesToSkip === 0) {
         values.push({ ...this.#value, checksum: this.#checksum, digest: this.#script?.hash.digest('hex') });
         this.#script = undefined;
         this.#checksum &&= 0;
         this.#value = undefined;
       }
-    } while (this.#skipping === 0 && (this.#isInline ? this.#readInline() : this.#readItem()));
+    } while (this.#bytesToSkip === 0 && (this.#isInline ? this.#readInline() : this.#readItem()));
     return values;
   }
 
@@ -97,27 +100,45 @@ export class Values {
     if (lineEnd < 0 && buffer.length <= LINE_MAX) return false;
     const type = buffer.toString('latin1', 0, 1);
     const line = buffer.subarray(1, lineEnd);
-    const size = type === '_' ? -1 : SIMPLE.includes(type) ? 0 : Number(line.toString());
+    const size = readSize(type, line);
     const isBlob = BLOBS.includes(type);
-    if (lineEnd < 0 || !Number.isInteger(size) || !(isBlob || SIMPLE.includes(type) || type in AGGREGATES))
-      throw new RangeError('not a value of RESP');
+    const isKnownType = isBlob || SIMPLE.includes(type) || type in AGGREGATES;
+    if (lineEnd < 0 || !Number.isInteger(size) || !isKnownType) throw new RangeError('not a value of RESP');
     const start = lineEnd + 2;
     const kept = isBlob ? Math.min(size, KEPT.bytes) : 0;
     if (buffer.length < start + kept) return false;
     this.#advance(start);
-    this.#skipping = isBlob && size >= 0 ? size + 2 : 0;
-    const items = Math.max(0, size) * (AGGREGATES[type] ?? 0);
-    if (this.#aside > 0) this.#aside += items - (type === '|' ? 0 : 1);
-    else if (type === '|' || (type === '>' && this.#value !== undefined)) this.#aside = items;
-    else {
-      if (this.#value === undefined) [this.#value, this.#lacking] = [{ type, size, strings: [] }, 1];
-      this.#lacking += items - 1;
-      const { strings } = this.#value;
-      if (this.#isClient && strings.length === 1 && strings[0].toUpperCase() === 'EVAL')
-        this.#script = { hash: createHash('sha1'), left: Math.max(0, size) };
-      if (strings.length < KEPT.strings && (size < 0 || !(type in AGGREGATES)))
-        strings.push(size < 0 ? 'nil' : showValue(isBlob ? buffer.subarray(start, start + kept) : line));
-    }
+    this.#bytesToSkip = isBlob && size >= 0 ? size + 2 : 0;
+    this.#addItem(type, size, isBlob ? buffer.subarray(start, start + kept) : line);
     return true;
   }
+
+  #addItem(type: string, size: number, content: Buffer): void {
+    const children = Math.max(0, size) * (AGGREGATES[type] ?? 0);
+    if (this.#ignoredItems > 0) {
+      this.#ignoredItems += children - (type === ATTRIBUTE ? 0 : 1);
+      return;
+    }
+    if (type === ATTRIBUTE || (type === PUSH && this.#value !== undefined)) {
+      this.#ignoredItems = children;
+      return;
+    }
+    if (this.#value === undefined) {
+      this.#value = { type, size, strings: [] };
+      this.#missingItems = 1;
+    }
+    this.#missingItems += children - 1;
+    const { strings } = this.#value;
+    const isScript = this.#isClient && strings.length === 1 && strings[0].toUpperCase() === 'EVAL';
+    if (isScript) this.#script = { hash: createHash('sha1'), left: Math.max(0, size) };
+    if (strings.length >= KEPT.strings) return;
+    if (size < 0) strings.push('nil');
+    else if (!(type in AGGREGATES)) strings.push(showValue(content));
+  }
+}
+
+/** The length of a blob or an aggregate, 0 for a simple value, and -1 for nil. */
+function readSize(type: string, line: Buffer): number {
+  if (type === NULL) return -1;
+  return SIMPLE.includes(type) ? 0 : Number(line.toString());
 }

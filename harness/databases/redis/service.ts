@@ -41,8 +41,8 @@ export function redis(options: DatabaseOptions = {}): System<'db'> {
   const find = (): string => findExecutable('redis-server', 'redis-server', [], options);
   const args = ({ listen, data }: Placement<'db'>): (string | number)[] => {
     const { host, port } = hostAndPort(listen.db);
-    const all = Object.entries({ ...REDIS_SETTINGS, ...settings, bind: host, port, dir: data });
-    return all.flatMap(([name, value]) => [`--${name}`, value]);
+    const allSettings = Object.entries({ ...REDIS_SETTINGS, ...settings, bind: host, port, dir: data });
+    return allSettings.flatMap(([name, value]) => [`--${name}`, value]);
   };
   return {
     kind: 'service',

@@ -24,7 +24,7 @@ const CONSTANTS: readonly (readonly [RegExp, string | number])[] = [
 export const SIMULATION: ServerKind = {
   stopSignal: 'SIGTERM',
   install({ settings, initialData }, { directory, dataPath }) {
-    const all = Object.entries({
+    const allSettings = Object.entries({
       ...settings,
       bind: '127.0.0.1',
       port: 6379,
@@ -33,13 +33,14 @@ export const SIMULATION: ServerKind = {
       'io-threads': 1,
       'jemalloc-bg-thread': 'no',
     });
-    const args = all.flatMap(([name, value]) => [`--${name}`, String(value)]);
+    const args = allSettings.flatMap(([name, value]) => [`--${name}`, String(value)]);
     const data = new DataDirectory(directory, undefined);
     return { args, data, template: data.read(initialData) };
   },
   rewriteOutput: rewriteInfo,
 };
 
+/** Replaces the varying fields in each reply to INFO, and corrects the length in the reply's header. */
 function rewriteInfo(bytes: Buffer): Buffer {
   if (!bytes.includes('# ')) return bytes;
   const text = bytes.toString('latin1');
@@ -47,7 +48,9 @@ function rewriteInfo(bytes: Buffer): Buffer {
   let rewritten = '';
   let copied = 0;
   for (let found; (found = blob.exec(text)) !== null;) {
-    const content = text.slice(blob.lastIndex, (blob.lastIndex += Number(found[2])));
+    const start = blob.lastIndex;
+    blob.lastIndex += Number(found[2]);
+    const content = text.slice(start, blob.lastIndex);
     if (!SECTION.test(content) || blob.lastIndex > text.length) continue;
     const info = content.replaceAll(/^(\w+):.*/gm, (line, name: string) => {
       const constant = CONSTANTS.find(([names]) => names.test(name));

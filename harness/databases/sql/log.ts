@@ -1,11 +1,10 @@
-/** What the logs of databases share: their start, their patience, what they cannot undo, and their failures. */
+/** What the logs of databases share: their start, their limits, their barrier, and their error messages. */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import type { ServiceLog } from '../change.ts';
 
 export const LOCK_TIMEOUT_MS = 10_000;
 /** How often an undo begins again because the application has written meanwhile. */
 export const UNDO_ATTEMPTS = 10;
-/** After DDL. */
 const SCHEMA_REMEDY = 'create and alter tables in a migration, or leave out the request that does it';
 
 /** The codes with which PostgreSQL and MySQL refuse a user who lacks a privilege. */
@@ -13,22 +12,24 @@ const DENIED = /^42501$|ACCESS_DENIED|NEED_SUPER/;
 const DENIED_REMEDY =
   '. splitbrain needs a superuser for that: give testcontainer(…) the `login` of one, or for MySQL its `rootPassword`';
 
-/** The last thing that the application has done and that no read or undo may reach back beyond. */
+/** Remembers the application's latest irreversible action, such as DDL. No read or undo can go back beyond it. */
 export class Barrier {
-  #last = { position: -1, deed: '', rest: '' };
+  #latest: { position: number; action: string; advice: string } | undefined;
 
-  /** @param position the last one before the deed */
-  raise(position: number, deed: string, remedy = SCHEMA_REMEDY, why = 'which cannot be undone'): void {
-    this.#last = { position, deed, rest: `${why}; ${remedy}` };
+  /** @param position the last position before the action */
+  raise(position: number, action: string, remedy = SCHEMA_REMEDY, why = 'which cannot be undone'): void {
+    this.#latest = { position, action, advice: `${why}; ${remedy}` };
   }
 
+  /** Returns the action that makes this position unreachable, if there is one. */
   find(position: number): string | undefined {
-    return this.#last.position >= position ? this.#last.deed : undefined;
+    return this.#latest !== undefined && this.#latest.position >= position ? this.#latest.action : undefined;
   }
 
   assertReachable(service: string, position: number): void {
-    const deed = this.find(position);
-    if (deed !== undefined) throw new UsageError(`${service}: the application ${deed}, ${this.#last.rest}`);
+    const action = this.find(position);
+    if (action !== undefined)
+      throw new UsageError(`${service}: the application ${action}, ${this.#latest?.advice}`);
   }
 }
 

@@ -9,7 +9,7 @@ import type { SqlToken } from '../../base/sql.ts';
 import type { Action, Reading, StatementKind, TableUse } from '../../history/external/statement.ts';
 import { VALUE_MAX } from '../framing.ts';
 
-/** Of one statement. A bulk insert must not fill the log. */
+/** The most values that are kept for one statement, so that a bulk insert does not fill the log. */
 const VALUES_MAX = 40;
 const CHANGES = byWord<Action>({
   insert: 'insert replace load',
@@ -69,16 +69,17 @@ interface Level {
   /** Empty in an expression, where FROM can be a part of a function, as in `extract(year FROM day)`. */
   verb: string;
   clause: '' | 'with' | 'tables' | 'set' | 'values';
-  /** What is done to the table whose name comes next, and to those after a comma. */
-  next?: Action | undefined;
-  listed?: Action;
+  /** The action on the table whose name comes next. Undefined if no table is expected. */
+  nextAction?: Action | undefined;
+  /** The action on each further table of the current list, after a comma. */
+  listAction?: Action;
   /** The number of tables that were found before it. */
   readonly start: number;
-  /** The names that WITH has given. Without RECURSIVE, a query does not see its own, which is then `pending`. */
+  /** The names that WITH has defined. Without RECURSIVE, a name is only `pending` until its query has ended. */
   readonly aliases: string[];
   pending?: string | undefined;
   isRecursive?: boolean;
-  /** Those of an INSERT. */
+  /** The columns that an INSERT lists. */
   columns?: readonly string[];
   /** MySQL changes several tables at once. These are their names or aliases; an unknown one may mean any table. */
   readonly targets: string[];
@@ -94,7 +95,8 @@ export function readSql(tokens: readonly SqlToken[], dialect: SqlDialect, isCut:
   if (isCut && parts.at(-1)?.verb === 'with') parts[parts.length - 1].kind = 'write';
   const kinds = parts.map(({ kind }) => kind);
   const control = kinds.findLast((kind) => kind === 'begin' || kind === 'commit' || kind === 'rollback');
-  const kind = (['write', 'read'] as const).find((one) => kinds.includes(one)) ?? control ?? 'other';
+  const kind =
+    (['write', 'read'] as const).find((candidate) => kinds.includes(candidate)) ?? control ?? 'other';
   const tables = [...new Map(reader.tables.map((use) => [use.join(' '), use])).values()];
   const calls = [...new Set(parts.flatMap(({ functions }) => functions))];
   const reading: Reading = {
@@ -116,6 +118,7 @@ export function withShownLiterals(read: ReadSql, shown: ReadSql): ReadSql {
   };
 }
 
+/** Parses in its constructor. It keeps one `Level` for each open bracket. Offsets count from the current token. */
 class Reader {
   readonly parts: Part[] = [];
   readonly tables: TableUse[] = [];
@@ -138,13 +141,12 @@ class Reader {
       /^["`]/.test(text) || (at > 0 && /^(?:\.|as)$/i.test(tokens[at - 1].text)) ? '' : word,
     );
     this.#dialect = dialect;
-    const { numbersParameters } = dialect;
-    for (const token of tokens)
-      if (numbersParameters ? /^\$\d/.test(token.text) : token.text === '?')
-        this.#parameters.set(
-          token,
-          numbersParameters ? Number(token.text.slice(1)) - 1 : this.#parameters.size,
-        );
+    for (const token of tokens) {
+      if (dialect.numbersParameters && /^\$\d/.test(token.text))
+        this.#parameters.set(token, Number(token.text.slice(1)) - 1);
+      if (!dialect.numbersParameters && token.text === '?')
+        this.#parameters.set(token, this.#parameters.size);
+    }
     for (; this.#at < tokens.length; this.#at++) if (this.#text(0) !== ';') this.#readPart();
   }
 
@@ -175,9 +177,10 @@ class Reader {
     const kind = verb === 'do' && !this.#dialect.hasCodeBlocks ? 'read' : KINDS.get(verb);
     const part: Part = { verb, kind: kind ?? 'write', functions: [] };
     const end = this.#at + words.length;
-    this.parts.push((this.#part = part));
+    this.#part = part;
+    this.parts.push(part);
     this.#levels = [];
-    this.#enter();
+    this.#pushLevel();
     this.isOpaque ||= kind === undefined;
     // These have another grammar, or contain a statement that does not run.
     const isSkipped =
@@ -200,7 +203,7 @@ class Reader {
     }
   }
 
-  #enter(): void {
+  #pushLevel(): void {
     this.#levels.push({
       verb: '',
       clause: '',
@@ -215,26 +218,39 @@ class Reader {
     const level = this.#level;
     const text = this.#text(0);
     const keyword = this.#keyword(0);
-    if (text === '(' || text === '[') this.#open(level);
-    else if (text === ')' || text === ']') {
-      if (this.#levels.length > 1) this.#levels.pop();
-      const { aliases, pending } = this.#level;
-      if (pending !== undefined && this.#keyword(1) !== 'as') aliases.push(pending);
-    } else if (text === ',' && level.clause === 'tables') level.next = level.listed;
-    else if (this.#token(0)?.word === undefined) return;
-    else if (level.next !== undefined && !QUERY.test(keyword) && keyword !== 'from') {
-      if (!BEFORE_TABLE.test(keyword)) this.#readTable(level.next);
-    } else if (!this.#readVerb(keyword) && !this.#readClause(keyword)) this.#readName();
+    const isWord = this.#token(0)?.word !== undefined;
+    if (text === '(' || text === '[') this.#openBracket(level);
+    else if (text === ')' || text === ']') this.#closeBracket();
+    else if (text === ',' && level.clause === 'tables') level.nextAction = level.listAction;
+    else if (isWord) this.#readWord(keyword);
   }
 
-  #open(outer: Level): void {
-    this.#enter();
+  #readWord(keyword: string): void {
+    const { nextAction } = this.#level;
+    if (nextAction !== undefined && !QUERY.test(keyword) && keyword !== 'from') {
+      if (!BEFORE_TABLE.test(keyword)) this.#readTable(nextAction);
+      return;
+    }
+    if (this.#readVerb(keyword)) return;
+    if (this.#readClause(keyword)) return;
+    this.#readName();
+  }
+
+  #closeBracket(): void {
+    if (this.#levels.length > 1) this.#levels.pop();
+    // If AS follows, the brackets held the columns of `WITH name (columns) AS (…)`, and not yet its query.
+    const { aliases, pending } = this.#level;
+    if (pending !== undefined && this.#keyword(1) !== 'as') aliases.push(pending);
+  }
+
+  #openBracket(outer: Level): void {
+    this.#pushLevel();
     if (outer.clause === 'values' && /^(?:,|values?)$/i.test(this.#text(-1)))
       for (const [place, item] of this.#listItems(0).entries())
         this.#addValue('picks', outer.columns?.at(place) ?? '', item);
     // Joins in brackets, or a subquery.
-    if (outer.next === 'read') this.#listTables('read');
-    outer.next = undefined;
+    if (outer.nextAction === 'read') this.#expectTables('read');
+    outer.nextAction = undefined;
   }
 
   /** Returns whether the word begins a statement, which may lie inside another. */
@@ -254,13 +270,13 @@ class Reader {
       return true;
     }
     if (keyword === 'select') this.#beginClause('');
-    else if (keyword === 'table') this.#listTables('read');
+    else if (keyword === 'table') this.#expectTables('read');
     else if (!mayBegin) return false;
-    else if (keyword === 'lock') this.#listTables('lock');
+    else if (keyword === 'lock') this.#expectTables('lock');
     else if (keyword === 'copy' && this.#text(1) !== '(')
-      this.#listTables(this.#isCopyFrom() ? 'insert' : 'read');
+      this.#expectTables(this.#isCopyFrom() ? 'insert' : 'read');
     else if (action === undefined) return false;
-    else if (keyword !== 'delete' && keyword !== 'load') this.#listTables(action);
+    else if (keyword !== 'delete' && keyword !== 'load') this.#expectTables(action);
     // The table of these two comes only after FROM or INTO.
     else level.clause = '';
     level.verb = keyword;
@@ -284,31 +300,39 @@ class Reader {
     const { verb, clause } = level;
     const before = this.#keyword(-1);
     const isLock = /^(?:update|share)$/.test(keyword) && /^(?:for|key|in)$/.test(before) && verb === 'select';
-    if (keyword === 'from' && before !== 'distinct' && /^(?:select|update|delete)$/.test(verb))
-      this.#listTables(verb === 'delete' && clause !== 'tables' ? 'delete' : 'read');
-    else if (keyword === 'join' || (keyword === 'straight_join' && clause === 'tables'))
-      this.#listTables('read');
-    else if (keyword === 'using' && level.listed !== 'read' && /^(?:delete|merge)$/.test(verb))
-      this.#listTables('read');
-    else if (keyword === 'into' && (verb === 'load' || this.#dialect.selectsIntoTables))
-      this.#listTables('insert');
-    else if (before === 'then' && verb === 'merge' && CHANGES.has(keyword)) this.#addMergeAction(keyword);
-    else if (keyword === 'update' && this.#keyword(-2) === 'duplicate') level.clause = 'set';
-    else if (isLock) this.#lock(level.start);
-    else if (keyword === 'set' && (CHANGES.has(verb) || before === 'update')) level.clause = 'set';
-    else if (/^values?$/.test(keyword) && clause !== 'set' && this.#text(1) === '(' && clause !== 'with')
-      this.#beginClause(CHANGES.has(verb) ? 'values' : '');
-    else if (CLAUSE.test(keyword) && (keyword !== 'conflict' || before === 'on')) level.clause = '';
+    const beginsFrom = keyword === 'from' && before !== 'distinct' && /^(?:select|update|delete)$/.test(verb);
+    const beginsJoin =
+      keyword === 'join' ||
+      (keyword === 'straight_join' && clause === 'tables') ||
+      (keyword === 'using' && level.listAction !== 'read' && /^(?:delete|merge)$/.test(verb));
+    const beginsInto = keyword === 'into' && (verb === 'load' || this.#dialect.selectsIntoTables);
+    const isMergeAction = before === 'then' && verb === 'merge' && CHANGES.has(keyword);
+    // The first case is MySQL's ON DUPLICATE KEY UPDATE.
+    const beginsAssignments =
+      (keyword === 'update' && this.#keyword(-2) === 'duplicate') ||
+      (keyword === 'set' && (CHANGES.has(verb) || before === 'update'));
+    const beginsValues =
+      /^values?$/.test(keyword) && this.#text(1) === '(' && clause !== 'set' && clause !== 'with';
+    const endsList = CLAUSE.test(keyword) && (keyword !== 'conflict' || before === 'on');
+
+    if (beginsFrom) this.#expectTables(verb === 'delete' && clause !== 'tables' ? 'delete' : 'read');
+    else if (beginsJoin) this.#expectTables('read');
+    else if (beginsInto) this.#expectTables('insert');
+    else if (isMergeAction) this.#addMergeAction(keyword);
+    else if (beginsAssignments) level.clause = 'set';
+    else if (isLock) this.#markLocked(level.start);
+    else if (beginsValues) this.#beginClause(CHANGES.has(verb) ? 'values' : '');
+    else if (endsList) level.clause = '';
     else return false;
     return true;
   }
 
   #beginClause(clause: Level['clause']): void {
-    Object.assign(this.#level, { clause, next: undefined });
+    Object.assign(this.#level, { clause, nextAction: undefined });
   }
 
-  #listTables(action: Action): void {
-    Object.assign(this.#level, { clause: 'tables', next: action, listed: action });
+  #expectTables(action: Action): void {
+    Object.assign(this.#level, { clause: 'tables', nextAction: action, listAction: action });
   }
 
   #addMergeAction(keyword: string): void {
@@ -318,7 +342,7 @@ class Reader {
     this.#level.clause = '';
   }
 
-  #lock(start: number): void {
+  #markLocked(start: number): void {
     for (const [at, [action, ...name]] of this.tables.entries())
       if (at >= start && action === 'read') this.tables[at] = ['lock', ...name];
   }
@@ -334,8 +358,9 @@ class Reader {
     const name = readName();
     const isAlias =
       schema === undefined && this.#levels.some(({ aliases }) => aliases.includes(name.toLowerCase()));
-    level.next = undefined;
-    if (action === 'read' && this.#text(1) === '(' && level.verb !== 'copy') this.#readName();
+    level.nextAction = undefined;
+    const isFunction = action === 'read' && this.#text(1) === '(' && level.verb !== 'copy';
+    if (isFunction) this.#readName();
     else if (action !== 'read' || !isAlias) {
       const use: TableUse = schema === undefined ? [action, name] : [action, name, schema];
       this.tables.push(use);
@@ -352,7 +377,7 @@ class Reader {
       level.columns = this.#listItems(open).map((item) => this.#token(item)?.word ?? '');
   }
 
-  /** Of a column, a function, or a query after WITH. */
+  /** Reads a word that is no keyword here: the name of a column, of a function, or of a query after WITH. */
   #readName(): void {
     const level = this.#level;
     const name = this.#token(0)?.word ?? '';
@@ -360,13 +385,14 @@ class Reader {
     if (level.clause === 'with' && /^(?:with|recursive|,)$/i.test(this.#text(-1))) {
       level.pending = name;
       if (level.isRecursive === true) level.aliases.push(name);
-    } else if (level.verb === 'delete' && level.listed === undefined) {
+    } else if (level.verb === 'delete' && level.listAction === undefined) {
       if (!BEFORE_TABLE.test(this.#keyword(0))) level.targets.push(name);
     } else if (next === '(') {
       if (!BEFORE_BRACKET.test(this.#keyword(0)) && this.#keyword(-1) !== 'as')
         this.#part.functions.push(name);
     } else if (next === '=') {
       let start = 0;
+      // Goes back to the beginning of a qualified name, such as `t.balance`.
       while (this.#text(start - 1) === '.') start -= 2;
       const isAssigned = level.clause === 'set' && /^(?:set|update|,)$/i.test(this.#text(start - 1));
       if (isAssigned) level.targets.push(start === 0 ? '' : (this.#token(-2)?.word ?? ''));

@@ -10,7 +10,7 @@ const SLICE_LENGTH = 5000;
 
 export type Effect<Entry> = Record<'added' | 'removed', Entry[]>;
 
-/** The entries are the rows of one table, at least one. */
+/** Cancels out equal rows that were both added and removed. The entries are the rows of one table, at least one. */
 export async function sumEffect<Entry extends { readonly kind: string; readonly text: string }>(
   entries: readonly Entry[],
   identify = ({ text }: Entry) => text,
@@ -18,6 +18,7 @@ export async function sumEffect<Entry extends { readonly kind: string; readonly 
   const effect: Effect<Entry> = { added: [], removed: [] };
   const [first] = entries;
   if (entries.every(({ kind }) => kind === first.kind)) return { ...effect, [first.kind]: entries };
+  // For each row: how often it was added, minus how often it was removed. The second pass keeps that many entries.
   const surplus = new Map<string, number>();
   const count = (entry: Entry, step: number): void => {
     const id = identify(entry);
@@ -59,6 +60,9 @@ export async function listChanges<Entry>(
 /** Like `items.map`, but a long list lets signals and timers through. */
 export async function mapInSlices<T, R>(items: readonly T[], map: (item: T, at: number) => R): Promise<R[]> {
   const results: R[] = [];
-  for (const item of items) if (results.push(map(item, results.length)) % SLICE_LENGTH === 0) await sleep(0);
+  for (const item of items) {
+    results.push(map(item, results.length));
+    if (results.length % SLICE_LENGTH === 0) await sleep(0);
+  }
   return results;
 }

@@ -12,7 +12,7 @@ import type { Account } from '../project-support.ts';
 import type { LoginFilter } from '../login-filter.ts';
 
 /** What differs between SQL servers in their logins, roles and databases. */
-export interface AccountDialect extends Readonly<Record<Sort, Actions>> {
+export interface AccountDialect extends Readonly<Record<ObjectKind, Actions>> {
   /** Returns a function that gets the bytes of one connection, reports each login, and may rewrite the login. */
   readLogins(onLogin: (account: Account) => void): LoginFilter['rewrite'];
   /** Whether a name without quotes means its lower case. */
@@ -23,7 +23,7 @@ export interface AccountDialect extends Readonly<Record<Sort, Actions>> {
   readonly setsPassword?: RegExp;
 }
 
-type Sort = 'role' | 'database';
+type ObjectKind = 'role' | 'database';
 
 /** Each function returns whether it has changed the server. */
 interface Actions {
@@ -77,11 +77,12 @@ class StandIns {
   readonly #dialect: AccountDialect;
   readonly #address: string;
   readonly #inTurn = oneAtATime();
-  /** The names that need no further look at a login, and the names of the stand-ins among them. */
-  readonly #settled = { role: new Set<string>(), database: new Set<string>() };
+  /** The names that exist, or that the project has dropped. A login with these needs no query. */
+  readonly #checked = { role: new Set<string>(), database: new Set<string>() };
+  /** The names of the stand-ins. */
   readonly #created = { role: new Set<string>(), database: new Set<string>() };
 
-  /** @param earlier of the server from whose data this server may start */
+  /** @param earlier the stand-ins of the server whose data this server may start with */
   constructor(dialect: AccountDialect, address: string, earlier?: StandIns) {
     this.#dialect = dialect;
     this.#address = address;
@@ -90,7 +91,7 @@ class StandIns {
 
   /** Undefined if there is nothing to wait for. */
   provide(accounts: readonly Account[]): Promise<void> | undefined {
-    const { role, database } = this.#settled;
+    const { role, database } = this.#checked;
     if (accounts.every(({ user, name }) => role.has(user) && (name === undefined || database.has(name))))
       return undefined;
     return this.#inTurn(async () => {
@@ -106,24 +107,25 @@ class StandIns {
   /**
    * Call before the server gets the statements. Undefined if there is nothing to wait for.
    *
-   * @param sent all of their text, of which `statements` hide the secrets and cut off the end
+   * @param sent the full text. The texts in `statements` are shortened, and have their secrets hidden.
    */
   prepareFor(sent: string, statements: readonly string[], sender: Account): Promise<void> | undefined {
     const steps: (() => Promise<unknown>)[] = [];
-    if (this.#dialect.setsPassword?.test(sent)) this.#settled.role.clear();
+    if (this.#dialect.setsPassword?.test(sent)) this.#checked.role.clear();
     for (const [, word, ...spellings] of sent.matchAll(CREATE)) {
-      const [sort, name] = this.#read(word, spellings);
-      const isInUse = name === (sort === 'role' ? sender.user : sender.name);
-      if (sort && this.#created[sort].has(name) && !isInUse) steps.push(() => this.#drop(sort, name));
+      const [kind, name] = this.#read(word, spellings);
+      const isInUse = name === (kind === 'role' ? sender.user : sender.name);
+      if (kind && this.#created[kind].has(name) && !isInUse) steps.push(() => this.#drop(kind, name));
     }
     for (const text of statements) {
       const [, word = '', ifExists, ...spellings] = DROP.exec(text) ?? [];
-      const [sort, name] = this.#read(word, spellings);
-      if (sort === undefined) continue;
+      const [kind, name] = this.#read(word, spellings);
+      if (kind === undefined) continue;
       steps.push(async () => {
-        if (!ifExists) await this.#create(sort, name);
-        this.#settled[sort].add(name);
-        this.#created[sort].delete(name);
+        // The project expects the object to exist, so its DROP must not fail.
+        if (!ifExists) await this.#create(kind, name);
+        this.#checked[kind].add(name);
+        this.#created[kind].delete(name);
       });
     }
     if (steps.length === 0) return undefined;
@@ -133,7 +135,7 @@ class StandIns {
   }
 
   /** Reads what `CREATE` or `DROP` has matched. The last of the spellings is a name without quotes. */
-  #read(word: string, spellings: readonly (string | undefined)[]): [Sort | undefined, string] {
+  #read(word: string, spellings: readonly (string | undefined)[]): [ObjectKind | undefined, string] {
     const { foldsNames, databaseKeywords } = this.#dialect;
     const bare = spellings.at(-1);
     const name = (bare !== undefined && foldsNames ? bare.toLowerCase() : spellings.find(Boolean)) ?? '';
@@ -143,16 +145,16 @@ class StandIns {
   }
 
   /** If this fails, the server itself tells the client what is missing. */
-  async #create(sort: Sort, name: string, owner?: string): Promise<void> {
-    if (this.#settled[sort].has(name)) return;
-    const creating = this.#dialect[sort].create(this.#address, name, owner);
-    if (await creating.catch(() => false)) this.#created[sort].add(name);
-    this.#settled[sort].add(name);
+  async #create(kind: ObjectKind, name: string, owner?: string): Promise<void> {
+    if (this.#checked[kind].has(name)) return;
+    const creating = this.#dialect[kind].create(this.#address, name, owner);
+    if (await creating.catch(() => false)) this.#created[kind].add(name);
+    this.#checked[kind].add(name);
   }
 
-  async #drop(sort: Sort, name: string): Promise<void> {
-    if (!this.#created[sort].delete(name)) return;
-    const dropping = this.#dialect[sort].dropIfUnused(this.#address, name);
-    if (await dropping.catch(() => false)) this.#settled[sort].delete(name);
+  async #drop(kind: ObjectKind, name: string): Promise<void> {
+    if (!this.#created[kind].delete(name)) return;
+    const dropping = this.#dialect[kind].dropIfUnused(this.#address, name);
+    if (await dropping.catch(() => false)) this.#checked[kind].delete(name);
   }
 }

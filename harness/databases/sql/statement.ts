@@ -10,7 +10,7 @@ import type { ReadSql } from './reader.ts';
 const CACHED_MAX = 1_000_000;
 
 export interface SqlStatement extends Pick<ReadSql, 'reading' | 'slots'> {
-  /** One line, without secrets. So are the slots. */
+  /** The text on one line. Secrets are hidden in it, and in the slots. */
   readonly text: string;
   /** The secrets among its values. An error may quote them. */
   readonly secrets: readonly string[];
@@ -18,7 +18,7 @@ export interface SqlStatement extends Pick<ReadSql, 'reading' | 'slots'> {
   readonly values?: readonly string[];
 }
 
-/** What has a text, but runs no SQL. */
+/** Creates the record of a request that runs no SQL, such as `(ping)`. */
 export function label(text: string): SqlStatement {
   return { text, reading: { kind: 'other' }, slots: [], secrets: [] };
 }
@@ -47,7 +47,8 @@ export function cacheByText<Result>(read: (text: string) => Result): (text: stri
   let characters = 0;
   return (text) =>
     getOrInsert(known, text, () => {
-      if ((characters += text.length) > CACHED_MAX) {
+      characters += text.length;
+      if (characters > CACHED_MAX) {
         known.clear();
         characters = text.length;
       }
@@ -67,7 +68,7 @@ export function addValues<Sql extends SqlStatement>(
 ): Sql {
   if (given.length === 0) return sql;
   const settings = listSecretSettings(sql.text, given);
-  // A parameter has no names if its part of the statement was not kept.
+  // A parameter has no names if its part of the statement was cut off. It is then treated like one named `token`.
   const isHidden = (value: string, at: number): boolean =>
     settings.includes(value) || (findNames !== undefined && isSecret(findNames(at) ?? 'token', value));
   const values = given.map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)));

@@ -6,7 +6,7 @@ import type { WireProtocol } from '../protocol.ts';
 import type { readSql } from './reader.ts';
 import { cacheByText, readCommandTag, toFramed } from './statement.ts';
 
-/** An ORM numbers their names. */
+/** Templates leave out the names of savepoints, because ORMs number them. */
 const SAVEPOINT = /^(savepoint|release|rollback to) [^;]*/;
 /** Tests may name their schema anew in each run, and some ORMs write it before each table. */
 const GENERATED_SCHEMA = /(?<= )(?=\S{8})[^\s\d]*\d\S*(?= \. )/g;
@@ -55,7 +55,8 @@ export function createDecoder(
     const [sql, list] = text.split(/ -- (.*)/s) as [string, string?];
     const read = readOnce(sql);
     const values = list?.split(', ') ?? [];
-    // A value has a comma of its own, and nothing tells which. A text that was cut has lost some parameters.
+    // With more values than parameters, some value contains a comma, and the list cannot be split reliably. A text that
+    // was cut off is an exception, because it may have lost parameters.
     const isAmbiguous = values.length > read.parameters && text.length < TEXT_MAX;
     return toFramed({ ...read, text, secrets: [], values: isAmbiguous ? [] : values }).reading;
   };

@@ -1,6 +1,6 @@
 /**
- * One connection from an instance to a database. It records the statements that pass, and offers each occasion for a
- * fault to the proxy (proxy.ts).
+ * One connection from an instance to a database. It records the statements that pass. At each point where a fault is
+ * possible, it asks the proxy (proxy.ts) whether to inject one.
  *
  * No fault leaves a hole in the stream. Each end reads a prefix of what the other sent, and then the connection ends.
  */
@@ -18,7 +18,7 @@ import type { LiveStatement, Sent, Steerable, Steering } from './steering.ts';
 
 /** The pause between a part of a reply and the end. If both arrive together, the driver may never read the part. */
 const PART_MS = 20;
-/** A connection that waits in a blocking command looks idle to a router after this long. */
+/** A connection that has waited this long in a blocking command counts as idle, as it would for a router. */
 const SILENT_MS = 1000;
 const LEADING_COMMENTS = /^(?:\/\*.*?\*\/ ?)+/;
 const NOTHING = { bytes: Buffer.alloc(0), delayMs: 0 };
@@ -35,7 +35,7 @@ export interface ConnectionOptions {
   readonly login?: LoginFilter | undefined;
   readonly getEffects: GetEffects;
   readonly getSteering: () => Steering | undefined;
-  /** The trouble of this kind that takes the occasion, if there is one. A commit comes with its shape. */
+  /** Returns the trouble of this kind that is to be injected now, if any. Only a commit has a shape and a doubt. */
   readonly take: (
     kind: StatementTrouble['kind'],
     shape?: string,
@@ -52,6 +52,11 @@ export const findPosition = (statement: Statement): Position | undefined => posi
 
 const now = (): number => performance.timeOrigin + performance.now();
 
+function describeRequestFault(isBroken: boolean, delayMs: number): string {
+  if (isBroken) return 'connection broken';
+  return delayMs >= 1 ? describeDelay(delayMs) : '';
+}
+
 export class DatabaseConnection extends Relay implements Steerable {
   readonly from: NodeId;
   /** When the database last sent anything. */
@@ -64,7 +69,7 @@ export class DatabaseConnection extends Relay implements Steerable {
   readonly #verbs = new Set<string>();
   readonly #ports: string;
   #arrivedBytes = 0;
-  /** How many more bytes the client has sent, because its login was rewritten. */
+  /** The bytes that the login filter has removed. Positions in the client's own stream are greater by this much. */
   #removedBytes = 0;
   #receivedBytes = 0;
   #forwardedBytes = 0;
@@ -148,7 +153,7 @@ export class DatabaseConnection extends Relay implements Steerable {
     const isInside = this.#framing.isInTransaction;
     let isBroken = framed.length > 0 && isInside && take('transaction') !== undefined;
     const delayMs = framed.length === 0 || isBroken ? 0 : random.next() * (take('delay')?.delayMs ?? 0);
-    const fault = isBroken ? 'connection broken' : delayMs >= 1 ? describeDelay(delayMs) : '';
+    const fault = describeRequestFault(isBroken, delayMs);
     const continues = this.isInTransaction;
     const start = this.#arrivedBytes + this.#removedBytes;
     const span = [start, start + bytes.length] as const;
@@ -198,7 +203,9 @@ export class DatabaseConnection extends Relay implements Steerable {
     isLost ||= mayHaveCommit && take('commit', this.shape, doubts.sort().join(' ')) !== undefined;
     if (mayHaveCommit || !this.#framing.isInTransaction) this.#verbs.clear();
     const isCut = !isLost && replies.length > 0 && bytes.length > 1 && take('reply') !== undefined;
-    const fault = isLost ? 'reply lost' : isCut ? 'reply cut' : undefined;
+    let fault: string | undefined;
+    if (isLost) fault = 'reply lost';
+    else if (isCut) fault = 'reply cut';
     for (const { outcome, reply, checksum } of replies) {
       const { statement, sent } = this.#open.shift() ?? {};
       if (statement === undefined) continue;

@@ -1,13 +1,13 @@
 /**
- * Takes the facts of a saved statement from its words: the reading from its text, and the reply from its outcome. The
- * logs leave out the facts that the words give back, and so stay small.
+ * Derives the `reading` of a stored statement from its `text`, and the `reply` from its `outcome`. To stay small, the
+ * stored files leave out these two fields wherever they can be derived.
  */
 import { type Reading, type Reply, type Statement, isHttpWrite } from '../../history/external/statement.ts';
 import { NO_REPLIES } from '../framing.ts';
 import type { WireProtocol } from '../protocol.ts';
 import { PROTOCOLS } from '../wire.ts';
 
-/** The proxy writes the commands of Redis in upper case. SET could be either, and is taken for one of those. */
+/** The proxy writes the commands of Redis in upper case. SET could be SQL too, but counts as Redis. */
 const LIKE_SQL =
   /^(?:[^A-Z]|.[a-z]|(?:SELECT|WITH|INSERT|UPDATE|DELETE|BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|SHOW)\b)/;
 const STATUSES = new Map(
@@ -28,16 +28,16 @@ export function findReply(
   return status === undefined ? findProtocol(text, wire).decodeReply(outcome, text) : { status };
 }
 
-/** Each is undefined if the words give it back, also to a reader that has to guess the protocol. */
+/** Returns the fields that cannot be derived, even by a reader that has to guess the protocol. */
 export function listFactsToSave(statement: Statement, wire: string): Pick<Statement, 'reading' | 'reply'> {
   const { reading, reply, text, outcome } = statement;
-  const isAlike = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+  const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
   const decoded = findReading({ text }, wire);
   const guess = guessWire(text);
-  const isPlain =
-    isAlike(decoded, reading) && (guess === wire || findReading({ text }).kind === decoded.kind);
-  const hasPlainReply = [wire, guess].every((given) => isAlike(findReply({ text, outcome }, given), reply));
-  return { reading: isPlain ? undefined : reading, reply: hasPlainReply ? undefined : reply };
+  const canDeriveReading =
+    isSame(decoded, reading) && (guess === wire || findReading({ text }).kind === decoded.kind);
+  const canDeriveReply = [wire, guess].every((given) => isSame(findReply({ text, outcome }, given), reply));
+  return { reading: canDeriveReading ? undefined : reading, reply: canDeriveReply ? undefined : reply };
 }
 
 function guessWire(text: string): string {

@@ -2,9 +2,9 @@
  * The proxy between the instances of an application and one database node. It decides which statements the active
  * troubles affect, and connection.ts affects them.
  *
- * A fault breaks only a few connections. Left to chance, they might all belong to an application's simplest write, and
- * its transactions would pass untested. So each shape of commit gets turns at losing its reply (turns.ts). A statement
- * that may be a read has a shape, a pace and a count apart from those of certain writes, so it never takes their turn.
+ * A fault breaks only a few connections. If chance alone picked them, they might all belong to an application's most
+ * frequent write, and its other transactions would go untested. So each shape of commit loses some replies for certain
+ * (turns.ts). Commits that may be mere reads are counted apart, so that they do not use up the faults of real writes.
  *
  * For processes it runs in the harness, and for containers in the agent of the database's pod. So its methods take and
  * return JSON, except those that set it up.
@@ -45,17 +45,18 @@ export interface Entrance extends Address {
   readonly accepted?: (connection: Relay) => void;
 }
 
-interface Count {
+interface FaultCount {
   affected: number;
   lastMs: number;
 }
 
-interface Active {
+interface ActiveTrouble {
   readonly trouble: StatementTrouble;
   readonly timer: NodeJS.Timeout | undefined;
   readonly turns: Turns;
-  readonly certain: Count;
-  readonly doubtful: Count;
+  /** The faults on commits that may not have written anything are `doubtful`. All others are `certain`. */
+  readonly certain: FaultCount;
+  readonly doubtful: FaultCount;
 }
 
 export class StatementProxy {
@@ -67,11 +68,12 @@ export class StatementProxy {
   readonly #entrances: readonly Entrance[];
   readonly #random: Random;
   readonly #proxy = new TcpProxy<DatabaseConnection>();
-  readonly #active = new Map<number, Active>();
+  readonly #active = new Map<number, ActiveTrouble>();
   readonly #statements: Statement[] = [];
   readonly #callers = new Set<NodeId>();
   /** The instances that are turned away, each with the number of connections that it has lost by that. */
   readonly #turnedAway = new Map<NodeId, number>();
+  /** The polls for work that found nothing before the steering began. They identify an application's idle workers. */
   readonly #earlyPolls = new Set<string>();
   #effects: Effects | undefined;
   #steering: Steering | undefined;
@@ -126,7 +128,7 @@ export class StatementProxy {
   /** Whether a trouble of commits should go on, because it is not done with a shape that the instances are using. */
   awaitsCommit(isPatient = false): boolean {
     return [...this.#active.values()].some(({ trouble: { kind, from }, turns }) => {
-      const shapes = from.flatMap((one) => this.#connectionsOf(one)).map(({ shape }) => shape);
+      const shapes = from.flatMap((instance) => this.#listConnections(instance)).map(({ shape }) => shape);
       return (
         kind === 'commit' &&
         turns.awaits(
@@ -160,7 +162,7 @@ export class StatementProxy {
 
   /** Breaks all connections of the instance, and returns their number. */
   reset(from: NodeId): number {
-    const connections = this.#connectionsOf(from);
+    const connections = this.#listConnections(from);
     for (const connection of connections) connection.break();
     return connections.length;
   }
@@ -179,7 +181,7 @@ export class StatementProxy {
 
   /** The number of the instance's connections on which the database has spoken. */
   countWorking(from: NodeId): number {
-    return this.#connectionsOf(from).filter(({ heardMs }) => heardMs !== undefined).length;
+    return this.#listConnections(from).filter(({ heardMs }) => heardMs !== undefined).length;
   }
 
   /** The statements that have ended since the last call. With `isLast`, also those that still await a reply. */
@@ -224,7 +226,7 @@ export class StatementProxy {
     return this.#steering;
   }
 
-  #keep(statement: Statement, source: string | undefined): void {
+  #record(statement: Statement, source: string | undefined): void {
     this.#statements.push(statement);
     if (statement.reply?.rows !== 0 || this.#earlyPolls.size >= EARLY_POLLS_MAX) return;
     const {
@@ -235,8 +237,10 @@ export class StatementProxy {
     if (takesWork === true) this.#earlyPolls.add(pollName);
   }
 
-  #connectionsOf(from: NodeId): DatabaseConnection[] {
-    return [...this.#proxy.connections].filter((one) => one.from === from && one.inbound.writable);
+  #listConnections(from: NodeId): DatabaseConnection[] {
+    return [...this.#proxy.connections].filter(
+      (connection) => connection.from === from && connection.inbound.writable,
+    );
   }
 
   #accept(
@@ -256,7 +260,7 @@ export class StatementProxy {
       getSteering: () => this.#steering,
       take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),
       record: (statement, checksum, source) => {
-        if (this.#steering === undefined) this.#keep(statement, source);
+        if (this.#steering === undefined) this.#record(statement, source);
         else this.#steering.end(statement, findPosition(statement), checksum);
         this.follower?.record(statement);
       },
@@ -268,6 +272,7 @@ export class StatementProxy {
     return connection;
   }
 
+  /** Decides whether to inject a fault of this kind now. If so, counts the fault and returns its trouble. */
   #take(kind: StatementTrouble['kind'], from: NodeId, verbs = '', doubt = ''): StatementTrouble | undefined {
     const isCertain = doubt === '';
     const shape = isCertain ? verbs : `${verbs} (${doubt})`;
@@ -277,8 +282,8 @@ export class StatementProxy {
       const count = isCertain ? certain : doubtful;
       const isTooSoon = kind !== 'delay' && performance.now() - count.lastMs < BREAK_GAP_MS;
       const turn = turns.meet(shape);
-      if (turn !== 'first' && (isTooSoon || !(turn === 'due' || this.#random.chance(trouble.share))))
-        continue;
+      if (turn !== 'first' && isTooSoon) continue;
+      if (turn === 'none' && !this.#random.chance(trouble.share)) continue;
       if (kind !== 'delay' && this.follower?.mayBreak() === false) continue;
       turns.take(shape);
       count.affected++;

@@ -24,7 +24,7 @@ export type Sent = Pick<TracedStatement, 'reading' | 'database' | 'backend' | 'p
   readonly source: string | undefined;
 };
 export type LiveStatement = Statement & { readonly reply: Reply };
-type Extra = Omit<TracedStatement, keyof Statement> & Pick<TracedStatement, 'reading'>;
+type TraceFields = Omit<TracedStatement, keyof Statement> & Pick<TracedStatement, 'reading'>;
 
 interface Latest {
   readonly id: number;
@@ -32,20 +32,20 @@ interface Latest {
   readonly write: { readonly template: string; readonly statement: LiveStatement } | undefined;
 }
 
-const isBlocking = (extra: Extra | undefined): boolean => extra?.traits.blocksMs !== undefined;
+const isBlocking = (trace: TraceFields | undefined): boolean => trace?.traits.blocksMs !== undefined;
 const now = (): number => performance.timeOrigin + performance.now();
 
 export class Steering {
   readonly #protocol: WireProtocol;
   /** The statements that are open, or have ended since the last `take`. */
-  readonly #pending = new Map<LiveStatement, Extra>();
+  readonly #pending = new Map<LiveStatement, TraceFields>();
   readonly #latest = new Map<Steerable, Latest>();
   readonly #gated = new Map<LiveStatement, Steerable>();
   #gate: readonly string[] = [];
   #breakpoint: Breakpoint | undefined;
   #occurrences = 0;
   #held: Steerable | undefined;
-  #count = 0;
+  #lastId = 0;
 
   constructor(wire: Wire) {
     this.#protocol = PROTOCOLS[wire];
@@ -65,7 +65,8 @@ export class Steering {
 
   /** Breaks the connections on which statements of this instance are held or gated, so that those never arrive. */
   drop(from: string): void {
-    for (const one of [this.#held, ...this.#gated.values()]) if (one?.from === from) one.break();
+    for (const connection of [this.#held, ...this.#gated.values()])
+      if (connection?.from === from) connection.break();
   }
 
   setGate(names: readonly string[]): void {
@@ -96,60 +97,62 @@ export class Steering {
     const template = kind === 'commit' && isSql ? nameCommit(earlierWrite) : traits.template;
     const { pollName = template } = traits;
     const breakpoint = this.#breakpoint;
-    const isAtBreakpoint = breakpoint?.isClaim !== true && this.#meetsBreakpoint(template);
-    const extra = { id: ++this.#count, template, pollName, traits, isAtBreakpoint, isOpen: true, ...sent };
-    this.#pending.set(statement, extra);
+    // A breakpoint on the claim of a job counts only polls that find one, so `receive` decides about it.
+    const isAtBreakpoint = breakpoint?.isClaim !== true && this.#countOccurrence(template);
+    const trace = { id: ++this.#lastId, template, pollName, traits, isAtBreakpoint, isOpen: true, ...sent };
+    this.#pending.set(statement, trace);
     // Redis has MULTI only for writes.
     const isMulti = kind === 'begin' && !isSql;
     const takesLocks = kind === 'write' || isMulti || tables.some(([action]) => action === 'lock');
     this.#latest.set(connection, {
-      id: extra.id,
+      id: trace.id,
       write: takesLocks ? { template: traits.template, statement } : earlierWrite,
     });
     if (isAtBreakpoint && breakpoint?.action === 'break') return true;
-    if (isAtBreakpoint && breakpoint?.action !== 'lose') this.#held = connection;
-    else if (isAlone && this.#mustWait(statement) && !isBlocking(extra))
-      this.#gated.set(statement, connection);
-    else return false;
-    connection.hold(true);
+    const isHeld = isAtBreakpoint && breakpoint?.action !== 'lose';
+    const isGated = !isHeld && isAlone && this.#mustWait(statement) && !isBlocking(trace);
+    if (isHeld) this.#held = connection;
+    if (isGated) this.#gated.set(statement, connection);
+    if (isHeld || isGated) connection.hold(true);
     return false;
   }
 
   /** Call before the reply is forwarded. Returns whether it must be lost. */
   receive(statement: LiveStatement, reply: Reply, connection: Steerable): boolean {
-    const extra = this.#pending.get(statement);
-    if (extra === undefined) return false;
-    // A blocking command is at the server before its job is, so it is the reply that waits.
-    if (this.#mustWait(statement) && isBlocking(extra) && reply.rows !== 0) {
+    const trace = this.#pending.get(statement);
+    if (trace === undefined) return false;
+    // A blocking command reaches the server before its job exists, so the gate holds the reply instead.
+    if (this.#mustWait(statement) && isBlocking(trace) && reply.rows !== 0) {
       this.#gated.set(statement, connection);
       connection.hold(true, 'back');
     }
     if (this.#breakpoint?.action !== 'lose') return false;
-    if (this.#breakpoint.isClaim !== true || reply.rows === 0 || !this.#meetsBreakpoint(extra.template))
-      return extra.isAtBreakpoint;
-    this.#pending.set(statement, { ...extra, isAtBreakpoint: true });
+    const hasClaimedJob = this.#breakpoint.isClaim === true && reply.rows !== 0;
+    const isAtClaimBreakpoint = hasClaimedJob && this.#countOccurrence(trace.template);
+    if (!isAtClaimBreakpoint) return trace.isAtBreakpoint;
+    this.#pending.set(statement, { ...trace, isAtBreakpoint: true });
     return true;
   }
 
   end(statement: LiveStatement, position?: Position, checksum?: number): void {
-    const extra = this.#pending.get(statement);
-    if (extra !== undefined) Object.assign(extra, position, { checksum, isOpen: false, endedMs: now() });
+    const trace = this.#pending.get(statement);
+    if (trace !== undefined) Object.assign(trace, position, { checksum, isOpen: false, endedMs: now() });
   }
 
   forget(connection: Steerable): void {
     this.#latest.delete(connection);
-    for (const [statement, one] of this.#gated) if (one === connection) this.#gated.delete(statement);
+    for (const [statement, gated] of this.#gated) if (gated === connection) this.#gated.delete(statement);
   }
 
   take(): Trace {
     // A client of Redis may share its connection between a worker and the requests.
     for (const [statement, { hasQueue }] of this.#gated)
       if (hasQueue && !this.#protocol.isSql) this.#release(statement);
-    const statements = [...this.#pending].map(([statement, extra]): TracedStatement => {
-      if (this.#gated.has(statement)) return { ...statement, ...extra, isOpen: true, isGated: true };
-      if (!extra.isOpen) this.#pending.delete(statement);
-      const atMs = isBlocking(extra) ? extra.endedMs : undefined;
-      return Object.assign({}, statement, extra, { atMs: atMs ?? statement.atMs });
+    const statements = [...this.#pending].map(([statement, trace]): TracedStatement => {
+      if (this.#gated.has(statement)) return { ...statement, ...trace, isOpen: true, isGated: true };
+      if (!trace.isOpen) this.#pending.delete(statement);
+      const atMs = isBlocking(trace) ? trace.endedMs : undefined;
+      return Object.assign({}, statement, trace, { atMs: atMs ?? statement.atMs });
     });
     const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, write }]) =>
       isInTransaction && write !== undefined ? id : [],
@@ -158,8 +161,11 @@ export class Steering {
     return { statements, uncommitted, unended, hasQueue: this.#held?.hasQueue === true };
   }
 
-  #meetsBreakpoint(template: string): boolean {
-    return this.#breakpoint?.template === template && ++this.#occurrences === this.#breakpoint.occurrence;
+  /** Counts a statement with the breakpoint's template, and returns whether it is the occurrence to stop at. */
+  #countOccurrence(template: string): boolean {
+    if (this.#breakpoint?.template !== template) return false;
+    this.#occurrences++;
+    return this.#occurrences === this.#breakpoint.occurrence;
   }
 
   #mustWait(statement: LiveStatement): boolean {
@@ -168,14 +174,14 @@ export class Steering {
 
   #release(statement: LiveStatement): void {
     const connection = this.#gated.get(statement);
-    const extra = this.#pending.get(statement);
+    const trace = this.#pending.get(statement);
     this.#gated.delete(statement);
-    if (extra?.isOpen === false) this.#pending.set(statement, { ...extra, endedMs: now() });
-    connection?.hold(false, isBlocking(extra) ? 'back' : 'forth');
+    if (trace?.isOpen === false) this.#pending.set(statement, { ...trace, endedMs: now() });
+    connection?.hold(false, isBlocking(trace) ? 'back' : 'forth');
   }
 }
 
-/** All commits have the same text, also that of a poll which has found no job. */
+/** All commits have the same text, so a commit's template names its transaction's last write. */
 function nameCommit(write: Latest['write']): string {
   if (write === undefined) return 'commit after reads';
   return `commit after ${write.template}${write.statement.reply.rows === 0 ? ' in vain' : ''}`;

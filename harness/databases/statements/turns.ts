@@ -1,9 +1,10 @@
 /**
- * The occasions that one trouble takes without leaving them to chance, by their shape. Only commits differ in shape.
+ * Makes sure that a trouble hits every shape of transaction, instead of leaving that to chance. A *turn* is such a
+ * guaranteed fault. Only commits have different shapes; for other troubles, all statements share one.
  *
- * A lost reply tests little unless the application's retry gets through. The reply may belong to a request's last
- * attempt, so a shape has several turns. One commit passes between two of them. After the last turn, the trouble goes
- * on until the retry has had time to commit, because the next fault might break it.
+ * A lost reply tests little unless the application's retry succeeds. The reply may belong to a request's last attempt,
+ * so a shape gets several turns, and one commit is spared between two turns. After the last turn, the trouble stays
+ * active until the retry has had time to commit, so that the next fault cannot break the retry.
  */
 
 /** A busy machine can stall all requests for a while. A shape that has been away for longer is not waited for. */
@@ -12,11 +13,11 @@ const RETURN_MS = 1000;
 const RETRY_ROUNDS = 2;
 
 interface Progress {
-  taken: number;
-  /** Whether the latest occasion has passed. */
+  faults: number;
+  /** Whether the latest commit of this shape got no fault. */
   wasSpared: boolean;
-  /** The occasions since the last turn. */
-  later: number;
+  /** The number of commits since the shape's last turn. */
+  seenAfterTurns: number;
   seenMs: number;
 }
 
@@ -28,32 +29,39 @@ export class Turns {
     this.#count = count;
   }
 
-  /** Call at each occasion. Returns whether the shape has a turn now. */
+  /** Call it whenever a fault is possible. Returns whether the shape is new, is due for a turn, or has no turn now. */
   meet(shape: string): 'first' | 'due' | 'none' {
     const progress = this.#shapes.get(shape);
     if (progress === undefined) return 'first';
-    const hasTurns = progress.taken < this.#count;
+    const hasTurns = progress.faults < this.#count;
     const isDue = hasTurns && progress.wasSpared;
-    if (!hasTurns) progress.later++;
+    if (!hasTurns) progress.seenAfterTurns++;
     progress.wasSpared = true;
     progress.seenMs = performance.now();
     return isDue ? 'due' : 'none';
   }
 
-  /** Call if the trouble takes the occasion that it has just met, in turn or by chance. */
+  /** Call it after `meet` if the fault is injected, as a turn or by chance. */
   take(shape: string): void {
-    const { taken = 0, later = 0 } = this.#shapes.get(shape) ?? {};
-    this.#shapes.set(shape, { taken: taken + 1, wasSpared: false, later, seenMs: performance.now() });
+    const { faults = 0, seenAfterTurns = 0 } = this.#shapes.get(shape) ?? {};
+    this.#shapes.set(shape, {
+      faults: faults + 1,
+      wasSpared: false,
+      seenAfterTurns,
+      seenMs: performance.now(),
+    });
   }
 
   /**
-   * Whether a shape that is not done is about to come. `open` has the shapes of the open transactions, so far. Unless
-   * the caller `isPatient`, a shape is done after its first turn.
+   * Whether the trouble should stay active, because a shape that it is not done with is likely to commit soon.
+   *
+   * @param open the verbs that each open transaction has run so far
+   * @param isPatient whether to wait for all turns and the retry. Otherwise, a shape is done after its first turn.
    */
   awaits(open: readonly string[], isPatient: boolean): boolean {
     const done: string[] = [];
-    for (const [shape, { later, seenMs }] of this.#shapes) {
-      if (!isPatient || later > RETRY_ROUNDS * open.length) done.push(shape);
+    for (const [shape, { seenAfterTurns, seenMs }] of this.#shapes) {
+      if (!isPatient || seenAfterTurns > RETRY_ROUNDS * open.length) done.push(shape);
       else if (performance.now() - seenMs < RETURN_MS) return true;
     }
     return open.some((start) => !done.some((shape) => shape.startsWith(start)));

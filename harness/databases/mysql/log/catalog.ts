@@ -35,6 +35,7 @@ const GENERATED = /auto_increment|\b(?:uuid\w*|sys_guid|rand|random_bytes|nextva
 /** Other engines cannot delete rows, or keep them elsewhere. */
 const ENGINES = ['InnoDB', 'MyISAM', 'Aria', 'MEMORY'];
 
+/** A row of information_schema. `owner` is the name of the table, view or routine that it describes. */
 type Row<Field extends string> = Readonly<Record<'db' | 'owner' | Field, string>>;
 type ColumnRow = Row<'name' | 'type' | 'extra' | 'initial'>;
 type KeyRow = Row<'id' | 'nullable'> & { readonly name: string | null };
@@ -50,7 +51,7 @@ export interface Table {
   readonly columns: readonly Column[];
   /** As `Change.key`. */
   readonly key: readonly string[];
-  /** The key, if its text finds the row again in any session. Otherwise empty. */
+  /** The columns by which a row is looked up. Empty without a key, or if the key has a float or a timestamp. */
   readonly lookup: readonly Column[];
   readonly roles: ColumnRoles;
   readonly constraints: Constraints;
@@ -59,9 +60,9 @@ export interface Table {
   readonly obstacle: string | undefined;
   /** The names of the tables that its foreign keys refer to. */
   readonly parents: readonly string[];
-  /** The `sqlName` of each table that the server changes along with this one, and the column that it refers to. */
+  /** The cascading foreign keys that refer to this table: the child's `sqlName`, and the column in this table. */
   readonly cascades: readonly { readonly child: string; readonly column: string }[];
-  /** Ours too, in the order in which they fire. */
+  /** The application's and the log's triggers, in the order in which they fire. */
   readonly triggers: readonly Row<'name' | 'body'>[];
 }
 
@@ -76,8 +77,10 @@ export const digest = (text: string): string => createHash('sha256').update(text
 const nameOwner = ({ db, owner }: Row<never>): string => quoteName(db, owner);
 
 export async function readCatalog(session: Session): Promise<Catalog> {
-  const readByTable = async <Own extends Row<never>>(sql: string): Promise<(table: Row<never>) => Own[]> => {
-    const groups = Map.groupBy(await session.query<Own>(sql), nameOwner);
+  const readByTable = async <Result extends Row<never>>(
+    sql: string,
+  ): Promise<(table: Row<never>) => Result[]> => {
+    const groups = Map.groupBy(await session.query<Result>(sql), nameOwner);
     return (table) => groups.get(nameOwner(table)) ?? [];
   };
   const relations = await session.query<Row<'type' | 'engine'>>(TABLES);
@@ -88,14 +91,14 @@ export async function readCatalog(session: Session): Promise<Catalog> {
   const listTriggers = await readByTable<Row<'name' | 'body'>>(TRIGGERS);
   const cascading = relations
     .flatMap(listReferences)
-    .filter((one) => listCascades(one).some(({ id }) => id === one.id));
+    .filter((reference) => listCascades(reference).some(({ id }) => id === reference.id));
   const tables = relations
     .filter(({ type }) => type !== 'VIEW' && type !== 'SEQUENCE')
     .map((table) => ({
       ...describeTable(table, listColumns(table), listKeys(table), listReferences(table)),
       cascades: cascading
         .filter(({ parentDb, parent }) => parentDb === table.db && parent === table.owner)
-        .map((one) => ({ child: nameOwner(one), column: one.target })),
+        .map((reference) => ({ child: nameOwner(reference), column: reference.target })),
       triggers: listTriggers(table),
     }));
   return {
@@ -124,10 +127,10 @@ function describeTable(
   const key = columns.filter(({ name }) => index?.some((part) => part.name === name));
   const roles = definitions.flatMap(({ name, type, extra, initial }): [string, ColumnRoles[string]][] => {
     if (GENERATED.test(`${extra} ${initial}`)) return [[name, 'generated']];
-    if (references.some((one) => one.name === name)) return [[name, 'reference']];
+    if (references.some((reference) => reference.name === name)) return [[name, 'reference']];
     return ['decimal', 'float'].includes(findForm(type)) ? [[name, 'amount']] : [];
   });
-  const oddEngine = ENGINES.includes(table.engine) ? undefined : `the engine ${table.engine}`;
+  const unsupportedEngine = ENGINES.includes(table.engine) ? undefined : `the engine ${table.engine}`;
   return {
     id: digest(JSON.stringify([table, definitions, keys, references])),
     db: table.db,
@@ -142,7 +145,7 @@ function describeTable(
       uniqueKeys: indexes.map((parts) => parts.map(({ name }) => name ?? 'an expression')),
     },
     hasTransactions: table.engine === 'InnoDB',
-    obstacle: table.type === 'SYSTEM VERSIONED' ? 'system versioning' : oddEngine,
+    obstacle: table.type === 'SYSTEM VERSIONED' ? 'system versioning' : unsupportedEngine,
     parents: references.map(({ parent }) => parent),
   };
 }
@@ -154,7 +157,8 @@ export function describeSchema(
 ): Schema {
   const lower = (name: string): string => name.toLowerCase();
   const parents = [...Map.groupBy(tables, ({ name }) => lower(name))].map(
-    ([name, alike]) => [name, [...new Set(alike.flatMap((table) => table.parents.map(lower)))]] as const,
+    ([name, namesakes]) =>
+      [name, [...new Set(namesakes.flatMap((table) => table.parents.map(lower)))]] as const,
   );
   return {
     tables: Object.fromEntries(parents),

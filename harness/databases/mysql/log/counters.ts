@@ -17,7 +17,7 @@ export async function readCounters(session: Session): Promise<Counters> {
   return new Map(rows.map(({ db, name, next }) => [quoteName(db, name), BigInt(next)]));
 }
 
-/** The server never goes below an id that is in use. A table that background work is using waits for the next call. */
+/** The server never sets a counter below an id in use. A table that an open transaction uses is skipped this time. */
 export async function setCounters(session: Session, present: Counters, goals: Counters): Promise<void> {
   for (const [table, next] of present) {
     const goal = goals.get(table) ?? next;

@@ -2,7 +2,6 @@
  * A copy of all rows of a MySQL server. Cascades and TRUNCATE fire no triggers, so only a copy can tell what they have
  * removed. The triggers merely say where to look for a difference.
  */
-import { getOrInsert } from '../../../base/collections.ts';
 import { UsageError } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import { LIMITS } from '../../../base/limits.ts';
@@ -12,18 +11,21 @@ import type { Session } from './session.ts';
 import { QUEUE, type QueueEntry } from './triggers.ts';
 import { type Value, toJson, writeKey, writeMatch, writeRead, writeValue } from './values.ts';
 
-/** Of one statement, which must fit into a packet. */
+/** The limits for one statement, which must fit into a packet. */
 const BATCH = { items: 500, characters: 500_000 };
 
 /**
- * Rows by their key (`writeKey`), each as a line with its values in JSON. An empty text stands for a missing row. A
- * table without a `lookup` has all its rows under the empty key, so an undo restores their order too.
+ * Rows by their key (`writeKey`). A row is one line of JSON with its values. A table without a `lookup` has the lines
+ * of all its rows under the empty key, so an undo restores their order too.
  */
 type Rows = Map<string, string>;
 /** Some rows of some tables, by `Table.id`. */
 export type Patch = Map<string, Rows>;
 
-export const splitRows = (lines: string): string[] => (lines === '' ? [] : lines.split('\n'));
+/** In a patch, this value says that the key has no row. */
+const NO_ROW = '';
+
+export const splitRows = (lines: string): string[] => (lines === NO_ROW ? [] : lines.split('\n'));
 
 export function parseRow({ columns }: Table, line: string): JsonObject {
   const values = JSON.parse(line) as Value[];
@@ -49,7 +51,7 @@ export class Mirror {
   }
 
   get(tableId: string, key: string): string {
-    return this.#copy.get(tableId)?.get(key) ?? '';
+    return this.#copy.get(tableId)?.get(key) ?? NO_ROW;
   }
 
   listLatest(tableId: string, count: number): string[] {
@@ -60,30 +62,32 @@ export class Mirror {
       .reverse();
   }
 
-  /** Fetches what has been committed, from one snapshot. Returns the patch that takes it back. */
+  /** Updates the copy from one snapshot of the committed data. Returns the patch that undoes this update. */
   async refresh(tables: readonly Table[], readsAll: boolean): Promise<Patch> {
     const found: Patch = new Map();
     await this.#session.inTransaction(async () => {
       const entries = Map.groupBy(await this.#takeQueue(), ({ tableId }) => tableId);
-      const cascaded = findCascaded(tables, ({ id }) => entries.get(id)?.some((one) => one.mayCascade === 1));
-      let room = LIMITS.mysqlRows.most;
+      const cascaded = findCascaded(tables, ({ id }) =>
+        entries.get(id)?.some((entry) => entry.mayCascade === 1),
+      );
+      let rowsLeft = LIMITS.mysqlRows.most;
       for (const table of tables) {
         const keys = new Set(
-          entries.get(table.id)?.flatMap((one) => [one.oldKey ?? [], one.newKey ?? []].flat()),
+          entries.get(table.id)?.flatMap(({ oldKey, newKey }) => [oldKey ?? [], newKey ?? []].flat()),
         );
         // A rollback empties the queue, but leaves the rows of a table without transactions.
         const isWhole = readsAll || !table.hasTransactions || cascaded.has(table) || keys.size > BATCH.items;
         if (!isWhole && keys.size === 0) continue;
-        const { rows, count } = await this.#read(table, isWhole ? undefined : [...keys], room);
+        const { rows, count } = await this.#read(table, isWhole ? undefined : [...keys], rowsLeft);
         found.set(table.id, rows);
-        room -= count;
+        rowsLeft -= count;
       }
     });
     if (readsAll) for (const id of this.#copy.keys()) if (!found.has(id)) this.#copy.delete(id);
     return this.#apply(found);
   }
 
-  /** Deletes the rows and inserts them anew, so that no unique key objects and no column updates itself. */
+  /** Applies the patch to the server. An UPDATE could violate a unique key, or fire ON UPDATE, so it reinserts rows. */
   async write(tables: readonly Table[], patch: Patch): Promise<void> {
     if (patch.size === 0) return;
     const session = this.#session;
@@ -96,7 +100,10 @@ export class Mirror {
         const names = columns.map(({ name }) => quoteName(name));
         const tuples = [...rows.values()].flatMap(splitRows).map((row) => {
           const values = JSON.parse(row) as Value[];
-          return `(${columns.map((one, at) => (one.isComputed ? 'DEFAULT' : writeValue(one, values[at]))).join()})`;
+          const literals = columns.map((column, at) =>
+            column.isComputed ? 'DEFAULT' : writeValue(column, values[at]),
+          );
+          return `(${literals.join()})`;
         });
         for (const batch of toBatches(tuples))
           await session.query(`INSERT INTO ${sqlName} (${names.join()}) VALUES ${batch.join()}`);
@@ -117,25 +124,25 @@ export class Mirror {
   async #read(
     table: Table,
     keys: string[] | undefined,
-    room: number,
+    rowsLeft: number,
   ): Promise<{ rows: Rows; count: number }> {
     const { id, sqlName, lookup, columns } = table;
-    const list = [writeKey(lookup), ...columns.map((one) => writeRead(one))].map(
-      (one, at) => `${one} AS c${at}`,
-    );
+    const expressions = [writeKey(lookup), ...columns.map((column) => writeRead(column))];
+    const list = expressions.map((expression, at) => `${expression} AS c${at}`);
     const found = await this.#session.query<Record<string, Value | Buffer>>(
-      `SELECT ${list.join()} FROM ${sqlName} WHERE ${keys ? writeMatch(lookup, keys) : 'TRUE'} LIMIT ${room + 1}`,
+      `SELECT ${list.join()} FROM ${sqlName} WHERE ${keys ? writeMatch(lookup, keys) : 'TRUE'} LIMIT ${rowsLeft + 1}`,
     );
-    if (found.length > room)
+    if (found.length > rowsLeft)
       throw new UsageError(
         `${this.#service}: races works with at most ${LIMITS.mysqlRows.words}, and the table ${table.name} goes ` +
           'beyond that; let the application work on less data',
       );
     const rows: Rows = new Map();
-    for (const key of keys ?? this.#copy.get(id)?.keys() ?? []) rows.set(key, '');
+    // Each expected row counts as deleted, unless the query has found it.
+    for (const key of keys ?? this.#copy.get(id)?.keys() ?? []) rows.set(key, NO_ROW);
     for (const { c0: key, ...values } of found) {
       const line = JSON.stringify(
-        Object.values(values).map((one) => (Buffer.isBuffer(one) ? one.toString('hex') : one)),
+        Object.values(values).map((value) => (Buffer.isBuffer(value) ? value.toString('hex') : value)),
       );
       const earlier = rows.get(String(key));
       rows.set(String(key), earlier ? `${earlier}\n${line}` : line);
@@ -147,11 +154,11 @@ export class Mirror {
   #apply(patch: Patch): Patch {
     const inverse: Patch = new Map();
     for (const [id, rows] of patch) {
-      const copy = getOrInsert(this.#copy, id, (): Rows => new Map());
+      const copy = this.#copy.getOrInsertComputed(id, () => new Map());
       for (const [key, lines] of rows) {
         const before = this.get(id, key);
-        if (lines !== before) getOrInsert(inverse, id, (): Rows => new Map()).set(key, before);
-        if (lines === '') copy.delete(key);
+        if (lines !== before) inverse.getOrInsertComputed(id, () => new Map()).set(key, before);
+        if (lines === NO_ROW) copy.delete(key);
         else copy.set(key, lines);
       }
     }
@@ -172,8 +179,9 @@ function* toBatches(items: readonly string[]): Generator<string[]> {
   let batch: string[] = [];
   let characters = 0;
   for (const item of items) {
+    batch.push(item);
     characters += item.length;
-    if (batch.push(item) < BATCH.items && characters < BATCH.characters) continue;
+    if (batch.length < BATCH.items && characters < BATCH.characters) continue;
     yield batch;
     batch = [];
     characters = 0;

@@ -1,8 +1,7 @@
 /**
- * The log of a MySQL or MariaDB server. For each look at the data (mirror.ts), it keeps the patch that leads back. No
- * read or undo may reach back beyond a table that is new, gone or different.
+ * The log of a MySQL or MariaDB server. Whenever it refreshes its copy of the data (mirror.ts), it keeps the patch that
+ * undoes the changes. A table that was created, altered or dropped raises a barrier, which no read or undo can cross.
  */
-import { getOrInsert } from '../../../base/collections.ts';
 import { asPromise, oneAtATime } from '../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../cluster/application.ts';
 import {
@@ -30,8 +29,8 @@ import { Mirror, type Patch, parseRow, splitRows, writeDelete } from './mirror.t
 import { LOCK_TIMEOUT, Session, findErrno } from './session.ts';
 import { HOLD_LOCK, installTriggers } from './triggers.ts';
 
-/** The application has got in the way: a duplicate key, a deadlock, or DDL on a database, a column or a table. */
-const OVERTAKEN = [1062, 1213, 1049, 1054, 1146, 1412];
+/** Errors from the application's concurrent work, which are worth a retry: a duplicate key, a deadlock, or DDL. */
+const RETRYABLE_ERRORS = [1062, 1213, 1049, 1054, 1146, 1412];
 
 export function openMysqlLog(service: DatabaseAddress, options: LogOptions = {}): Promise<SqlLog> {
   return startLog(new ServerLog(service, options));
@@ -49,7 +48,7 @@ class ServerLog implements SqlLog {
   readonly #barrier = new Barrier();
   /** The counters at each position. */
   readonly #marks: Counters[] = [];
-  /** Each patch takes back something that happened after its position. */
+  /** Each patch undoes changes that were made after its position. */
   #journal: { readonly position: number; readonly patch: Patch }[] = [];
   #tables: readonly Table[] = [];
   #counters: Counters = new Map();
@@ -122,11 +121,11 @@ class ServerLog implements SqlLog {
   }
 
   async skipIds(ranges: readonly IdRange[]): Promise<void> {
-    const own = ranges.filter(({ service }) => service === this.#service);
-    if (own.length === 0) return;
+    const serviceRanges = ranges.filter(({ service }) => service === this.#service);
+    if (serviceRanges.length === 0) return;
     await this.#update('skip ids', () => {
       const goals = new Map(this.#counters);
-      for (const { sequence, last } of own)
+      for (const { sequence, last } of serviceRanges)
         if (last >= (goals.get(sequence) ?? Infinity)) goals.set(sequence, BigInt(last) + 1n);
       return setCounters(this.#session, this.#counters, goals);
     });
@@ -172,7 +171,7 @@ class ServerLog implements SqlLog {
           await this.#catchUp();
           return await work();
         } catch (error) {
-          if (attempt < UNDO_ATTEMPTS && OVERTAKEN.includes(findErrno(error))) continue;
+          if (attempt < UNDO_ATTEMPTS && RETRYABLE_ERRORS.includes(findErrno(error))) continue;
           const waitedMs = findErrno(error) === LOCK_TIMEOUT ? this.#lockTimeoutMs : undefined;
           throw explainFailure(`${this.#service}: could not ${purpose}`, error, waitedMs);
         }
@@ -182,11 +181,12 @@ class ServerLog implements SqlLog {
   async #catchUp(): Promise<void> {
     const position = this.#position;
     const ddlCount = await this.#session.countDdl();
-    const isStale = ddlCount !== this.#ddlCount;
-    const staysStale = isStale && (await this.#session.isDdlRunning());
-    if (isStale) await this.#attach();
-    const patch = await this.#mirror.refresh(this.#tables, isStale);
-    if (!staysStale) this.#ddlCount = ddlCount;
+    const hasNewDdl = ddlCount !== this.#ddlCount;
+    // The server counts DDL when it begins. While it still runs, the next call must read the tables again.
+    const isDdlRunning = hasNewDdl && (await this.#session.isDdlRunning());
+    if (hasNewDdl) await this.#reloadTables();
+    const patch = await this.#mirror.refresh(this.#tables, hasNewDdl);
+    if (!isDdlRunning) this.#ddlCount = ddlCount;
     for (const table of this.#tables)
       if (table.obstacle !== undefined && patch.has(table.id))
         this.#barrier.raise(
@@ -199,15 +199,16 @@ class ServerLog implements SqlLog {
     this.#counters = await readCounters(this.#session);
   }
 
-  async #attach(): Promise<void> {
+  async #reloadTables(): Promise<void> {
     const catalog = await readCatalog(this.#session);
     const findMissing = (some: readonly Table[], others: readonly Table[]): Table | undefined =>
       some.find(({ id }) => !others.some((other) => other.id === id));
-    const fresh = findMissing(catalog.tables, this.#tables);
-    const changed = fresh ?? findMissing(this.#tables, catalog.tables);
+    const added = findMissing(catalog.tables, this.#tables);
+    const changed = added ?? findMissing(this.#tables, catalog.tables);
     if (changed !== undefined) {
-      const wasThere = this.#tables.some(({ sqlName }) => sqlName === changed.sqlName);
-      const verb = fresh === undefined ? 'dropped' : wasThere ? 'altered' : 'created';
+      const existedBefore = this.#tables.some(({ sqlName }) => sqlName === changed.sqlName);
+      let verb = 'dropped';
+      if (added !== undefined) verb = existedBefore ? 'altered' : 'created';
       this.#barrier.raise(this.#position, `${verb} the table ${this.#nameTable(changed)}`);
     }
     this.#tables = catalog.tables;
@@ -221,17 +222,17 @@ class ServerLog implements SqlLog {
     const total: Patch = new Map();
     for (const { patch } of this.#journal.filter(({ position }) => position >= since))
       for (const [id, rows] of patch) {
-        const earliest = getOrInsert(total, id, () => new Map<string, string>());
-        for (const [key, lines] of rows) if (!earliest.has(key)) earliest.set(key, lines);
+        const earliest = total.getOrInsertComputed(id, () => new Map());
+        for (const [key, lines] of rows) earliest.getOrInsert(key, lines);
       }
     return total;
   }
 
   async #listChanges(table: Table, patch: Patch): Promise<Change[]> {
     const { id, key, roles, constraints } = table;
-    const entries = [...(patch.get(id) ?? [])].flatMap(([own, lines]) => [
+    const entries = [...(patch.get(id) ?? [])].flatMap(([rowKey, lines]) => [
       ...splitRows(lines).map((text) => ({ kind: 'removed', text })),
-      ...splitRows(this.#mirror.get(id, own)).map((text) => ({ kind: 'added', text })),
+      ...splitRows(this.#mirror.get(id, rowKey)).map((text) => ({ kind: 'added', text })),
     ]);
     if (entries.length === 0) return [];
     const common = { service: this.#service, table: this.#nameTable(table), key, roles, constraints };

@@ -6,7 +6,7 @@ import { sleep } from '../../../base/time.ts';
 import { FRESH_STATISTICS, type MysqlClient, dial, logIn } from '../client.ts';
 
 export const LOCK_TIMEOUT = 1205;
-/** Set only in this session. No trigger does anything there. */
+/** A variable that is set only in the log's session. Every trigger tests it, and then does nothing. */
 export const IS_HARNESS = '@splitbrain_is_harness';
 /** Accepts every value that a table can hold, such as an id of 0. */
 export const SQL_MODE = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES';
@@ -41,7 +41,8 @@ export class Session {
   #refreshesAtMs = 0;
 
   constructor(address: string, lockTimeoutMs: number) {
-    const seconds = (this.#lockTimeoutS = Math.ceil(lockTimeoutMs / 1000));
+    const seconds = Math.ceil(lockTimeoutMs / 1000);
+    this.#lockTimeoutS = seconds;
     const timeouts = `SET lock_wait_timeout = ${seconds}, innodb_lock_wait_timeout = ${seconds}`;
     this.#socket = dial(address);
     this.#client = logIn(this.#socket, address, { multipleStatements: true }).then(async (client) => {
@@ -51,7 +52,9 @@ export class Session {
   }
 
   async query<Row>(sql: string, values?: unknown[]): Promise<Row[]> {
-    return (await (await this.#client).query(sql, values))[0] as Row[];
+    const client = await this.#client;
+    const [rows] = await client.query(sql, values);
+    return rows as Row[];
   }
 
   async inTransaction<T>(work: () => Promise<T>): Promise<T> {
@@ -82,8 +85,8 @@ export class Session {
     const lists = await this.query<{ Value: string }[]>(
       `SHOW GLOBAL ${DDL_COUNTS}; SHOW SESSION ${DDL_COUNTS}`,
     );
-    const [all, own] = lists.map((counts) => sum(counts.map(({ Value }) => Number(Value))));
-    return all - own;
+    const [ofServer, ofSession] = lists.map((counts) => sum(counts.map(({ Value }) => Number(Value))));
+    return ofServer - ofSession;
   }
 
   async isDdlRunning(): Promise<boolean> {
@@ -100,7 +103,7 @@ export class Session {
     });
   }
 
-  /** SHOW ENGINE INNODB STATUS has no cache, but MySQL leaves out the transactions that have not written yet. */
+  /** Reads innodb_trx despite its cache, because SHOW ENGINE INNODB STATUS omits transactions without writes. */
   async #listRowWaiters(): Promise<Pick<Process, 'Id'>[]> {
     const [waits] = await this.query<{ Value: string }>(ROW_WAITS);
     // That counter leaves out a wait for the lock of AUTO_INCREMENT, so it only decides whether to wait for a refresh.

@@ -25,7 +25,7 @@ const INSTALL = `
   END`;
 /** MySQL has IF NOT EXISTS for procedures only since 8.0.29. */
 const PROCEDURE_EXISTS = 1304;
-/** MySQL would decide `IS NULL` once, and keep the result for other sessions. */
+/** True outside the log's session. MySQL would evaluate `IS NULL` once, and reuse the result in other sessions. */
 const GUARD = `IF NOT (${IS_HARNESS} <=> 1) THEN`;
 const UNKNOWN_COLUMN = 1054;
 const EVENTS = ['INSERT', 'UPDATE', 'DELETE'] as const;
@@ -47,9 +47,11 @@ export async function installTriggers(session: Session, tables: readonly Table[]
   const missing: string[] = [];
   for (const table of tables) {
     const wanted = new Map(EVENTS.map((event) => writeTrigger(table, event)));
-    for (const { db, name } of table.triggers)
-      if (name.startsWith(LOG_NAME) && !wanted.delete(name))
-        await session.query(`DROP TRIGGER ${quoteName(db, name)}`);
+    for (const { db, name } of table.triggers.filter((trigger) => trigger.name.startsWith(LOG_NAME))) {
+      // A trigger's name is a digest of its definition, so a trigger with a wanted name is up to date.
+      if (wanted.has(name)) wanted.delete(name);
+      else await session.query(`DROP TRIGGER ${quoteName(db, name)}`);
+    }
     missing.push(...wanted.values());
     await guardTriggers(session, table);
   }
@@ -79,20 +81,20 @@ function writeTrigger(table: Table, event: (typeof EVENTS)[number]): [name: stri
  * the table's are created anew, which keeps their order.
  */
 async function guardTriggers(session: Session, { db, sqlName, triggers }: Table): Promise<void> {
-  const theirs = triggers.filter(({ name }) => !name.startsWith(LOG_NAME));
-  if (theirs.every(({ body }) => body.includes(GUARD))) return;
+  const applicationTriggers = triggers.filter(({ name }) => !name.startsWith(LOG_NAME));
+  if (applicationTriggers.every(({ body }) => body.includes(GUARD))) return;
   const definitions: Definition[] = [];
-  for (const { name } of theirs)
+  for (const { name } of applicationTriggers)
     definitions.push(...(await session.query<Definition>(`SHOW CREATE TRIGGER ${quoteName(db, name)}`)));
   await session.query(`USE ${quoteName(db)}; LOCK TABLES ${sqlName} WRITE`);
   try {
-    for (const one of definitions) {
+    for (const definition of definitions) {
       await session.query('SET sql_mode = ?, collation_connection = ?', [
-        one.sql_mode,
-        one.collation_connection,
+        definition.sql_mode,
+        definition.collation_connection,
       ]);
-      await session.query(`DROP TRIGGER ${quoteName(db, one.Trigger)}`);
-      await session.query(addGuard(one['SQL Original Statement']));
+      await session.query(`DROP TRIGGER ${quoteName(db, definition.Trigger)}`);
+      await session.query(addGuard(definition['SQL Original Statement']));
     }
   } finally {
     await session.query(
@@ -104,6 +106,7 @@ async function guardTriggers(session: Session, { db, sqlName, triggers }: Table)
 function addGuard(statement: string): string {
   if (statement.includes(GUARD)) return statement;
   const tokens = tokenizeMysql(statement);
+  // The trigger's body begins after FOR EACH ROW.
   const { index } = tokens[tokens.findIndex(({ text }) => /^each$/i.test(text)) + 2];
   return `${statement.slice(0, index)} BEGIN ${GUARD} ${statement.slice(index).replace(/;\s*$/, '')}\n; END IF; END`;
 }

@@ -27,7 +27,7 @@ export const findForm = (type: string): Column['form'] =>
 
 const isNumeric = ({ form }: Column): boolean => ['flag', 'integer', 'decimal', 'float'].includes(form);
 
-/** The expression for the column's text or bytes. The sum has no ZEROFILL, and all digits of a FLOAT. */
+/** The expression that reads the column as text or bytes. Adding zero removes ZEROFILL, and shows all digits. */
 export function writeRead(column: Column, row = ''): string {
   const name = row + quoteName(column.name);
   if (column.form === 'bytes') return `CAST(${name} AS BINARY)`;
@@ -35,7 +35,7 @@ export function writeRead(column: Column, row = ''): string {
   return `CONVERT(${isNumeric(column) ? `${name} + ${zero}` : name} USING utf8mb4)`;
 }
 
-/** A number is the server's own text. In quotes, a BIGINT could be compared as a DOUBLE. */
+/** The SQL literal for a value. Numbers get no quotes, because the server could compare a quoted BIGINT as a DOUBLE. */
 export function writeValue(column: Column, value: Value): string {
   if (value === null) return 'NULL';
   if (column.form === 'bytes') return `X'${value}'`;
@@ -58,7 +58,7 @@ export function writeMatch(key: readonly Column[], texts: readonly string[]): st
   return key.length === 0 ? 'TRUE' : texts.map((text) => match(text.split(','))).join(' OR ');
 }
 
-/** As PostgreSQL's log would have it. */
+/** Uses the same JSON as PostgreSQL's log, so that the comparison of rows need not know the database. */
 export function toJson(column: Column, value: Value): Json {
   if (value === null) return null;
   if (column.form === 'flag' && (value === '0' || value === '1')) return value === '1';

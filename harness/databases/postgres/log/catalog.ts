@@ -1,6 +1,6 @@
 /**
  * The application's tables and views, and what DDL has done to them. Many applications make sure of their schema at
- * each start, so a command counts only if the catalogue differs afterwards. Indexes, functions and the application's
+ * each start, so a command counts only if the catalog differs afterwards. Indexes, functions and the application's
  * triggers do not matter to an undo.
  */
 import type { ColumnRoles, Constraints } from '../../change.ts';
@@ -14,7 +14,7 @@ export interface Relation {
   readonly bareName: string;
   /** Qualified and quoted. */
   readonly sqlName: string;
-  /** Likewise, but the hypertable of a chunk: TimescaleDB mixes up the columns of a direct insertion. */
+  /** The `sqlName` for inserts. For a chunk it is the hypertable, because a direct insert mixes up the columns. */
   readonly insertName: string;
   /** As `Change.table`. */
   readonly name: string;
@@ -30,9 +30,9 @@ export interface Relation {
   readonly obstacle: 'a compressed chunk of' | 'the continuous aggregate' | null;
   /** The application's triggers and rules, such as `TRIGGER audit`. The modes `A` and `R` fire on a replica. */
   readonly hooks: { readonly name: string; readonly mode: string }[];
-  /** Its name, columns, constraints and parents, and the file of a chunk. */
+  /** A text that changes with its name, columns, constraints or parents, and with the file of a chunk. */
   readonly shape: string;
-  /** Whether our triggers are on. `DISABLE TRIGGER ALL` ends that, and `ENABLE TRIGGER ALL` leaves a trace. */
+  /** Whether the log's triggers fire always. False after `DISABLE TRIGGER ALL`, even if they were enabled again. */
   readonly isLogged: boolean;
   /** A chunk gets the trigger for rows from its hypertable when it is created, and has no trigger for TRUNCATE. */
   readonly isChunk: boolean;
@@ -42,7 +42,10 @@ export interface Relation {
 
 export const isTable = ({ kind }: Relation): boolean => kind === 'r' || kind === 'p';
 
-/** Before PostgreSQL 15, a publication has no filters and no lists of columns. A chunk follows its hypertable. */
+/**
+ * Returns one `Relation` for each table and view; the fields of that type explain the subqueries. The filters and
+ * column lists of publications are read through `to_json`, because those columns exist only since PostgreSQL 15.
+ */
 export const RELATIONS = `
   WITH published AS MATERIALIZED (
     SELECT format('%I.%I', schemaname, tablename)::regclass AS id, quote_ident(pubname) AS name,
@@ -116,7 +119,8 @@ export type Tables = ReadonlyMap<number, Relation>;
 /** The tables that are new, gone or different, or that may have been written without a trace. A chunk may be new. */
 export function listAltered(before: Tables, after: Tables): number[] {
   return [...new Set([...before.keys(), ...after.keys()])].filter((oid) => {
-    const [old, present] = [before.get(oid), after.get(oid)];
+    const old = before.get(oid);
+    const present = after.get(oid);
     if (old === undefined) return present?.isChunk !== true;
     return present?.isLogged !== true || present.shape !== old.shape;
   });

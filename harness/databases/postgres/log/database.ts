@@ -27,10 +27,10 @@ export const findCode = (error: unknown): string | undefined => (error as Partia
 
 export class DatabaseLog {
   readonly client: pg.Client;
-  /** A new list after any DDL. */
+  /** Replaced by a new array after any DDL, so callers can detect changes by identity. */
   relations: readonly Relation[] = [];
   functions: readonly string[] = [];
-  /** Of the whole server, at the last `drain`. */
+  /** The names of all databases on the server, as of the last `drain`. */
   databaseNames: readonly string[] = [];
   readonly #service: string;
   readonly #barrier: Barrier;
@@ -41,9 +41,9 @@ export class DatabaseLog {
   /** The sequences at each position. */
   readonly #marks: (readonly sequences.Sequence[])[] = [];
   #tables: catalog.Tables = new Map();
-  /** What has left the server's queue and is not yet recorded, because an `attach` may fail. */
+  /** Entries that were taken from the server's queue, but not yet recorded. They survive a failure of `#attach`. */
   #fetched: Entry[] = [];
-  /** These three are of the last `drain`. */
+  /** These three fields describe the last `drain`. `#chunkFiles` is undefined before the first one. */
   #lastValues: sequences.LastValues = new Map();
   #chunkFiles: string | undefined;
   #position = 0;
@@ -119,22 +119,23 @@ export class DatabaseLog {
     this.#batches.length = this.#findBatch(to);
   }
 
-  /** Takes the entries back, and the sequences to the position. */
-  async #revert(list: () => Map<Relation, Entry[]>, to: number): Promise<void> {
-    let scans = false;
+  /** Undoes the entries, and restores the sequences of the position. Retries if the application writes meanwhile. */
+  async #revert(listEntries: () => Map<Relation, Entry[]>, to: number): Promise<void> {
+    let mustScan = false;
     for (let attempt = 1; ; attempt++) {
-      const entries = list();
+      const entries = listEntries();
       const restore = sequences.writeRestore(this.#marks[to], this.#lastValues);
       try {
-        await this.#undoer.revert(entries, restore, scans);
+        await this.#undoer.revert(entries, restore, mustScan);
         return;
       } catch (error) {
         const code = findCode(error);
         if (code === LOCK_TIMEOUT || attempt === UNDO_ATTEMPTS) throw error;
-        if ((await this.drain(this.#position)) || code === DEADLOCK) continue;
-        if (code !== sql.ROW_IS_MISSING || scans) throw error;
-        // VACUUM FULL and CLUSTER move rows.
-        scans = true;
+        const hasNewChanges = await this.drain(this.#position);
+        if (hasNewChanges || code === DEADLOCK) continue;
+        if (code !== sql.ROW_IS_MISSING || mustScan) throw error;
+        // A row is not at its logged place, as after VACUUM FULL or CLUSTER. So the next attempt scans the tables.
+        mustScan = true;
       }
     }
   }
@@ -171,8 +172,8 @@ export class DatabaseLog {
     if (altered.length === 0) return;
     const chunks = altered.map((oid) => this.#tables.get(oid)).filter((table) => table?.isChunk);
     const command = commands.findLast(({ relation }) => altered.includes(relation)) ?? commands.at(0);
-    const chunkDeed = `dropped, emptied or compressed a chunk of ${chunks.at(0)?.name}`;
-    if (chunks.length === altered.length) this.#barrier.raise(this.#position, chunkDeed, TIMESCALE_REMEDY);
+    const chunkEvent = `dropped, emptied or compressed a chunk of ${chunks.at(0)?.name}`;
+    if (chunks.length === altered.length) this.#barrier.raise(this.#position, chunkEvent, TIMESCALE_REMEDY);
     else this.#barrier.raise(this.#position, command ? `ran ${command.text}` : 'changed a table');
   }
 
@@ -182,9 +183,9 @@ export class DatabaseLog {
       const { name = 'a dropped table', obstacle } = this.#tables.get(relation) ?? {};
       if (obstacle) this.#barrier.raise(position, `wrote to ${obstacle} ${name}`, TIMESCALE_REMEDY);
       if (kind !== 'excess') continue;
-      const deed = `changed ${formatCount(Number(text))} rows, most of them in ${name}`;
+      const event = `changed ${formatCount(Number(text))} rows, most of them in ${name}`;
       const why = `but at most ${LIMITS.changes.words} can be undone`;
-      this.#barrier.raise(position, deed, 'let the request work on less data, or leave it out', why);
+      this.#barrier.raise(position, event, 'let the request work on less data, or leave it out', why);
     }
     // A table that is gone lies behind the barrier, unless it is a chunk that came and went since the last drain.
     const entries = written.filter(({ kind, relation }) => kind !== 'excess' && this.#tables.has(relation));

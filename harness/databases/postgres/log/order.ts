@@ -1,7 +1,7 @@
 /**
- * The physical order of rows, which a query without ORDER BY shows, also through an index with equal keys. An undo puts
- * the rows that come back wherever there is room, so a small table is then written again in its earlier order. That
- * order follows from the log, which has the old place of each row that has moved.
+ * Restores the physical order of rows after an undo. That order shows in a query without ORDER BY, and among equal keys
+ * of an index. An undo inserts rows wherever there is free space, so a small table is then rewritten in its earlier
+ * order. The log has the old `ctid` of each row that has moved.
  */
 import type { Relation } from './catalog.ts';
 import { quote } from './sql.ts';
@@ -10,7 +10,7 @@ import { quote } from './sql.ts';
 export const ORDERED = { rows: 200, bytes: 64 * 1024 };
 /** The size on disk, with dead rows, beyond which a table is compacted. One of twice that size is not even read. */
 const BLOATED_BYTES = 2 ** 20;
-/** A short row may go into a gap on an earlier page. */
+/** How often a table is rewritten before it is compacted. A rewrite fails if a row fits a gap on an earlier page. */
 const TRIES = 4;
 /** A table that the application is writing stays as it is. */
 const LOCK_TIMEOUT_MS = 50;
@@ -39,9 +39,9 @@ export function writeInsert({ sqlName, insertName, columns }: Relation): string 
 }
 
 /**
- * What follows the name of a function for one table, whose plans are then cached. It gets the texts of the rows that
- * have moved, and their old places. It returns whether it has moved any row. A chunk is never compacted, because its
- * new file would look like a TRUNCATE.
+ * Returns the definition, without the name, of a function that sorts this table. Each table has its own function, so
+ * that its plans are cached. The arguments are the texts of the rows that have moved, and their old places. The result
+ * says whether the function has moved any row. A chunk is never compacted, because that would look like a TRUNCATE.
  */
 export function writeSort(table: Relation): string {
   const { oid, sqlName } = table;

@@ -6,18 +6,18 @@
 import type { IdRange } from '../../change.ts';
 import { TIMESCALE_SCHEMAS } from './timescale.ts';
 
-const LASTING = `pg_sequence JOIN pg_class c ON c.oid = seqrelid AND relpersistence <> 't'
+const PERMANENT_SEQUENCES = `pg_sequence JOIN pg_class c ON c.oid = seqrelid AND relpersistence <> 't'
   AND relnamespace::regnamespace::text !~ '${TIMESCALE_SCHEMAS}'`;
 
 /** Part of each round trip. The value is empty until the first use. */
 export const LAST_VALUES = `SELECT 'sequence', seqrelid, concat(pg_sequence_last_value(seqrelid)), NULL, NULL
-  FROM ${LASTING}`;
+  FROM ${PERMANENT_SEQUENCES}`;
 
 export const INSTALL_SEQUENCES = `
   CREATE FUNCTION _splitbrain.list_sequences() RETURNS TABLE (id oid, name text, step bigint, least_value bigint,
     greatest_value bigint, value bigint, is_used boolean) LANGUAGE plpgsql AS $$ DECLARE cache bigint; BEGIN
     FOR id, name, step, least_value, greatest_value, cache IN
-      SELECT seqrelid, seqrelid::regclass, seqincrement, seqmin, seqmax, seqcache FROM ${LASTING} ORDER BY 1
+      SELECT seqrelid, seqrelid::regclass, seqincrement, seqmin, seqmax, seqcache FROM ${PERMANENT_SEQUENCES} ORDER BY 1
     LOOP
       -- The values that a session has cached would come a second time after an undo.
       IF cache > 1 THEN EXECUTE format('ALTER SEQUENCE %s CACHE 1', name); END IF;
@@ -60,50 +60,51 @@ export type LastValues = ReadonlyMap<number, bigint | null>;
 export type Range = Omit<IdRange, 'service'>;
 
 /** The statement that puts back the sequences that have moved. It is empty if none has. */
-export function writeRestore(marked: readonly Sequence[], lasts: LastValues): string {
+export function writeRestore(marked: readonly Sequence[], lastValues: LastValues): string {
   const moved = marked.filter((sequence) => {
-    const last = lasts.get(sequence.oid);
+    const last = lastValues.get(sequence.oid);
     if (last === undefined || last === (sequence.isUsed ? sequence.value : null)) return false;
     // After RESTART IDENTITY, even a sequence with blocks would repeat the ids of the rows that come back.
-    return !hasBlocks(sequence) || last === null || isAhead(sequence, sequence.value, last);
+    return !allocatesBlocks(sequence) || last === null || isAhead(sequence, sequence.value, last);
   });
-  return writeSet(moved, lasts);
+  return writeSet(moved, lastValues);
 }
 
-/** The statement that moves the sequences past the ranges. One without room for as many values again stays. */
+/** The statement that moves the sequences past the ranges. It skips a sequence that would then run out of values. */
 export function writeSkip(
   marked: readonly Sequence[],
-  lasts: LastValues,
+  lastValues: LastValues,
   findRanges: (sequence: string) => Range[],
 ): string {
   const goals = marked.flatMap((sequence) => {
-    const own = findRanges(sequence.name);
-    const last = lasts.get(sequence.oid);
-    if (own.length === 0 || last === undefined || hasBlocks(sequence)) return [];
-    const lowest = BigInt(Math.min(...own.map((range) => range.first)));
-    const highest = BigInt(Math.max(...own.map((range) => range.last)));
+    const ranges = findRanges(sequence.name);
+    const last = lastValues.get(sequence.oid);
+    if (ranges.length === 0 || last === undefined || allocatesBlocks(sequence)) return [];
+    const lowest = BigInt(Math.min(...ranges.map((range) => range.first)));
+    const highest = BigInt(Math.max(...ranges.map((range) => range.last)));
     const value = sequence.step > 0 ? highest : lowest;
     const end = value + sequence.step * (highest - lowest + 1n);
-    const hasRoom = [value, end].every((one) => one >= sequence.min && one <= sequence.max);
+    const hasRoom = [value, end].every((limit) => limit >= sequence.min && limit <= sequence.max);
     const isNeeded = isAhead(sequence, value, last ?? sequence.value - sequence.step);
     return hasRoom && isNeeded ? { ...sequence, value, isUsed: true } : [];
   });
-  return writeSet(goals, lasts);
+  return writeSet(goals, lastValues);
 }
 
-export function listRanges(marked: readonly Sequence[], lasts: LastValues): Range[] {
+export function listRanges(marked: readonly Sequence[], lastValues: LastValues): Range[] {
   return marked.flatMap((sequence) => {
-    const span = findSpan(sequence, lasts.get(sequence.oid) ?? null).map(Number);
+    const span = findSpan(sequence, lastValues.get(sequence.oid) ?? null).map(Number);
     if (span.length === 0) return [];
     return { sequence: sequence.name, first: Math.min(...span), last: Math.max(...span) };
   });
 }
 
+/** The first and the last value that the sequence has handed out since its mark. Empty if there are none. */
 function findSpan(sequence: Sequence, last: bigint | null): [from: bigint, to: bigint] | [] {
   const { step, min, max, value, isUsed } = sequence;
   if (last === null) return [];
-  if (hasBlocks(sequence)) {
-    // A value is the first of its block or the last, and the block that was in use at the position still is.
+  if (allocatesBlocks(sequence)) {
+    // An ORM may take a value as the start or the end of its block, and may still be using the block of the mark.
     const rest = step - (step > 0 ? 1n : -1n);
     return [isUsed ? value - rest : value, last + rest];
   }
@@ -114,16 +115,17 @@ function findSpan(sequence: Sequence, last: bigint | null): [from: bigint, to: b
   return [step > 0 ? min : max, last];
 }
 
-function writeSet(goals: readonly Sequence[], lasts: LastValues): string {
+function writeSet(goals: readonly Sequence[], lastValues: LastValues): string {
   if (goals.length === 0) return '';
   const lists = [
     goals.map(({ oid }) => oid),
-    goals.map(({ oid }) => lasts.get(oid) ?? 'NULL'),
+    goals.map(({ oid }) => lastValues.get(oid) ?? 'NULL'),
     goals.map(({ value }) => value),
     goals.map(({ isUsed }) => isUsed),
   ];
   return `SELECT _splitbrain.set_sequences(${lists.map((list) => `'{${list.join()}}'`).join()})`;
 }
 
-const hasBlocks = ({ step }: Sequence): boolean => step > 1 || step < -1;
-const isAhead = ({ step }: Sequence, one: bigint, other: bigint): boolean => (one - other) * step > 0;
+const allocatesBlocks = ({ step }: Sequence): boolean => step > 1 || step < -1;
+/** Whether the sequence, in its direction, reaches `value` after `other`. */
+const isAhead = ({ step }: Sequence, value: bigint, other: bigint): boolean => (value - other) * step > 0;

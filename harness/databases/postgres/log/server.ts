@@ -22,8 +22,8 @@ import { isTable } from './catalog.ts';
 import { DatabaseLog, LOCK_TIMEOUT, findCode } from './database.ts';
 import { HOLD_LOCK } from './sql.ts';
 
-/** Tests end all connections to a database before they drop it, and some drop all its schemas, with ours. */
-const GONE: readonly unknown[] = ['57P01', '3F000'];
+/** Tests end all connections to a database before they drop it, and some drop all its schemas, including the log's. */
+const DATABASE_GONE_CODES: readonly unknown[] = ['57P01', '3F000'];
 const DATABASE_REMEDY = 'create it in a migration, or leave out the request that does it';
 const IS_BLOCKED = `
   SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
@@ -33,23 +33,23 @@ export function openPostgresLog(service: DatabaseAddress, options: LogOptions = 
 }
 
 class ServerLog implements SqlLog {
-  schema: Schema = describeSchema(new Map(), shorten);
+  schema: Schema = describeSchema(new Map(), toShortName);
   readonly #service: DatabaseAddress;
   readonly #lockTimeoutMs: number;
   readonly #main: string;
-  readonly #qualify: typeof shorten;
+  readonly #qualify: typeof toShortName;
   readonly #databases = new Map<string, DatabaseLog>();
   readonly #inTurn = oneAtATime();
   readonly #barrier = new Barrier();
   /** The lists of relations from which the schema was made. */
-  #described = new Set<unknown>();
+  #describedRelations = new Set<unknown>();
   #position = 0;
 
   constructor(service: DatabaseAddress, { lockTimeoutMs = LOCK_TIMEOUT_MS, hasShortNames }: LogOptions) {
     this.#service = service;
     this.#lockTimeoutMs = lockTimeoutMs;
     this.#main = findMainDatabase(service.address);
-    this.#qualify = hasShortNames === true ? shorten : this.#toFullName;
+    this.#qualify = hasShortNames === true ? toShortName : this.#toFullName;
   }
 
   mark(): Promise<number> {
@@ -91,7 +91,7 @@ class ServerLog implements SqlLog {
     return this.#inTurn(() =>
       asPromise(() => {
         for (const [name, log] of this.#databases)
-          if (words.includes(name.toLowerCase())) this.#leave(name, log);
+          if (words.includes(name.toLowerCase())) this.#disconnect(name, log);
       }),
     );
   }
@@ -159,7 +159,7 @@ class ServerLog implements SqlLog {
   readonly #toFullName = (database: string, name: string): string =>
     database === this.#main ? name : `${database}.${name}`;
 
-  /** Waits for all databases, also if the work fails in one of them. */
+  /** Waits for all databases even if the work fails in one, so that no query is still running afterwards. */
   async #forEach<T>(work: (log: DatabaseLog, name: string) => Promise<T>): Promise<T[]> {
     const results = [...this.#databases].map(([name, log]) => work(log, name));
     await Promise.allSettled(results);
@@ -178,8 +178,8 @@ class ServerLog implements SqlLog {
     await this.#forEach((log, name) =>
       log.drain(this.#position).catch((error: unknown) => {
         const isClosed = !log.client.connection.stream.writable;
-        if (!isClosed && !GONE.includes(findCode(error))) throw error;
-        this.#leave(name, log);
+        if (!isClosed && !DATABASE_GONE_CODES.includes(findCode(error))) throw error;
+        this.#disconnect(name, log);
       }),
     );
     const main = this.#databases.get(this.#main) ?? (await this.#connect(this.#main));
@@ -189,12 +189,12 @@ class ServerLog implements SqlLog {
       this.#barrier.raise(this.#position, `created the database ${name}`, DATABASE_REMEDY);
     }
     const lists = [...this.#databases.values()].map(({ relations }) => relations);
-    if (lists.every((list) => this.#described.has(list))) return;
-    this.#described = new Set(lists);
+    if (lists.every((list) => this.#describedRelations.has(list))) return;
+    this.#describedRelations = new Set(lists);
     this.schema = describeSchema(this.#databases, this.#qualify);
   }
 
-  #leave(name: string, { client }: DatabaseLog): void {
+  #disconnect(name: string, { client }: DatabaseLog): void {
     disconnect(client);
     this.#databases.delete(name);
     this.#barrier.raise(this.#position, `dropped, emptied or closed the database ${name}`, DATABASE_REMEDY);
@@ -210,10 +210,11 @@ class ServerLog implements SqlLog {
   }
 }
 
-const shorten = (_database: string, name: string): string =>
+/** Removes a schema whose name looks generated, because tests may name it anew in each run. */
+const toShortName = (_database: string, name: string): string =>
   name.replace(/^[^.]+\./, (schema) => (toKeyPattern(schema) === schema ? schema : ''));
 
-function describeSchema(logs: ReadonlyMap<string, DatabaseLog>, toTable: typeof shorten): Schema {
+function describeSchema(logs: ReadonlyMap<string, DatabaseLog>, toTable: typeof toShortName): Schema {
   const relations = [...logs.values()].flatMap((log) => log.relations);
   const related = [...Map.groupBy(relations.filter(isTable), ({ bareName }) => bareName)].map(
     ([name, namesakes]) => [name, [...new Set(namesakes.flatMap((table) => table.related))]] as const,

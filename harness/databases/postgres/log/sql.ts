@@ -17,6 +17,7 @@ const FORMATS = `
   SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C';`;
 const AS_HARNESS = `LANGUAGE plpgsql SECURITY DEFINER ${FORMATS.replaceAll(';', '')}
   SET search_path = pg_catalog, pg_temp SET lock_timeout = 0`;
+/** A condition on `pg_namespace` that holds for the application's schemas. */
 export const IS_USERS = `nspname !~ '^pg_|^information_schema$|^_splitbrain$|${TIMESCALE_SCHEMAS}'`;
 
 export const quote = (text: string): string => `'${text.replaceAll("'", "''")}'`;
@@ -111,8 +112,14 @@ export interface Entry {
   readonly text: string;
   readonly json: string;
   /**
-   * The text of a `sequence` is its last value, and that of an `excess` the number of rows that were not fetched. That
-   * of a `chunk` changes when it is emptied or compressed. That of the others without a row names what was found.
+   * The kind decides what `text` means:
+   *
+   * - `added`, `removed`: the row.
+   * - `sequence`: its last value.
+   * - `database`: its name.
+   * - `chunk`: a text that changes when the chunk is emptied or compressed.
+   * - `ddl`, `rewrite`: the command and its object.
+   * - `excess`: the number of changed rows, which were too many to fetch.
    */
   readonly kind: 'added' | 'removed' | 'sequence' | 'database' | 'chunk' | 'ddl' | 'rewrite' | 'excess';
   /** The row's `ctid`. */

@@ -1,6 +1,6 @@
 /**
- * Takes entries of the log back, in one round trip and one transaction. It deletes the rows that were added and then
- * inserts those that were removed, which no unique constraint can refuse. It finds rows by their physical place, so it
+ * Undoes entries of the log, in one round trip and one transaction. It deletes the rows that were added and then
+ * inserts those that were removed, which no unique constraint can refuse. It finds rows by their `ctid` (place), so it
  * needs neither a key nor a scan.
  */
 import { type Effect, mapInSlices, sumEffect } from '../../sql/rows.ts';
@@ -24,13 +24,20 @@ export class Undoer {
     this.#query = query;
   }
 
-  /** `last` is a further statement for the same transaction. With `scans`, it does not trust the places. */
-  async revert(tables: ReadonlyMap<Relation, Entry[]>, last: string, scans: boolean): Promise<void> {
+  /**
+   * @param finalStatement runs in the same transaction, and may be empty
+   * @param mustScan whether to search whole tables, because the logged places may be wrong
+   */
+  async revert(
+    tables: ReadonlyMap<Relation, Entry[]>,
+    finalStatement: string,
+    mustScan: boolean,
+  ): Promise<void> {
     const statements: string[] = [];
     const inserted: Entry[][] = [];
     for (const [table, entries] of tables) {
       const { added, removed } = await sumEffect(entries);
-      const isScanned = scans || this.#sorted.has(table.oid);
+      const isScanned = mustScan || this.#sorted.has(table.oid);
       const steps: string[] = [];
       if (added.length > 0)
         steps.push(await this.#writeDelete(table, added, isScanned ? undefined : entries));
@@ -41,8 +48,10 @@ export class Undoer {
         statements.push(writeUnpublished(table, writeWithoutHooks(table, steps.join(';'))));
       inserted.push(removed);
     }
-    if (statements.length === 0 && last === '') return;
-    const results = await this.#query<{ ctid?: string; sorted?: number }>([...statements, last].join(';'));
+    if (statements.length === 0 && finalStatement === '') return;
+    const results = await this.#query<{ ctid?: string; sorted?: number }>(
+      [...statements, finalStatement].join(';'),
+    );
     for (const { sorted } of results) if (sorted !== undefined) this.#sorted.add(sorted);
     const filled = results.flatMap(({ ctid }) => ctid ?? []);
     const ids = await mapInSlices(inserted.flat(), identify);
@@ -74,6 +83,7 @@ export class Undoer {
     return `EXECUTE ${name} (${await writeArguments(rows, places)})`;
   }
 
+  /** Creates a prepared statement or a function on first use, and returns its name. `start` precedes the name. */
   async #define(text: string, start: string, table?: Relation): Promise<string> {
     const name = this.#names.get(text) ?? `undo_${this.#names.size}`;
     const statement = `${start}${name} ${text}`;
@@ -100,10 +110,13 @@ async function writeArguments(rows: readonly Entry[], places: readonly string[])
 }
 
 /**
- * Deletes one row for each of the texts $1. It looks only at the places $2, unless it scans the table. A join would
- * take quadratic time, because the plan is made for a few rows.
+ * Deletes one row for each of the texts $1, looking only at the places $2 unless it must scan the table.
+ *
+ * A join would take quadratic time, because the cached plan expects a few rows. So wanted and found rows are sorted
+ * together by text, with the wanted ones first. For a found row, `copy` numbers it among its duplicates, and
+ * `seen - copy` is the number of wanted rows with that text.
  */
-function writeDelete({ sqlName, name, columns }: Relation, scans: boolean): string {
+function writeDelete({ sqlName, name, columns }: Relation, mustScan: boolean): string {
   const text = `ROW(${columns.map((column) => `r.${column}`).join()})::text COLLATE "C"`;
   return `
     WITH deleted AS (
@@ -111,7 +124,7 @@ function writeDelete({ sqlName, name, columns }: Relation, scans: boolean): stri
         SELECT place FROM (
           SELECT place, count(place) OVER so_far AS copy, count(*) OVER so_far AS seen FROM (
             SELECT ${text}, NULL::tid FROM unnest($1::${sqlName}[]) r
-            UNION ALL SELECT ${text}, ctid FROM ONLY ${sqlName} r ${scans ? '' : 'WHERE ctid = ANY ($2)'}
+            UNION ALL SELECT ${text}, ctid FROM ONLY ${sqlName} r ${mustScan ? '' : 'WHERE ctid = ANY ($2)'}
           ) wanted_and_found (text, place)
           WINDOW so_far AS (PARTITION BY text ORDER BY place DESC NULLS FIRST ROWS UNBOUNDED PRECEDING)) counted
         WHERE copy BETWEEN 1 AND seen - copy))
