@@ -28,17 +28,17 @@ export interface NamedAddress {
   readonly isHint: boolean;
 }
 
-/** Those that a program may load come first. */
+/** The addresses that a program may really load come before the hints. */
 export function listNamedAddresses(directory: string, shell: NodeJS.ProcessEnv): NamedAddress[] {
   const { all: hints, main, declared } = readDatabases(directory);
-  const ofShell = Object.entries(shell).map(([name, value = '']) => ({ name, value, isOptional: false }));
+  const inShell = Object.entries(shell).map(([name, value = '']) => ({ name, value, isOptional: false }));
   const variables = [
-    ...ofShell.map((variable) => ({ ...variable, file: SHELL })),
+    ...inShell.map((variable) => ({ ...variable, file: SHELL })),
     ...listFolders(directory).flatMap(readEnvFiles),
     ...hints,
   ];
   const settings = listSettings({ all: variables, main }, {}).filter(({ value }) => value !== '');
-  const ofVariables = settings.flatMap((setting) =>
+  const fromVariables = settings.flatMap((setting) =>
     listDestinations(setting, settings).map((to) => {
       const { kind, name, file } = setting;
       return {
@@ -49,12 +49,12 @@ export function listNamedAddresses(directory: string, shell: NodeJS.ProcessEnv):
       };
     }),
   );
-  const ofServices = Object.values(declared).flatMap(({ kind, port, file }) =>
+  const fromServices = Object.values(declared).flatMap(({ kind, port, file }) =>
     port === undefined
       ? []
       : { kind, to: { host: 'localhost', endpoint: port }, source: fromHere(file), isHint: true },
   );
-  return [...ofVariables, ...ofServices];
+  return [...fromVariables, ...fromServices];
 }
 
 function readEnvFiles(root: string): Variable[] {
@@ -70,12 +70,13 @@ function readEnvFiles(root: string): Variable[] {
   );
 }
 
+/** Combines a host with the ports of its group. An undefined entry is a URL that cannot be parsed safely. */
 function listDestinations(
   { kind, part, value, group }: Setting,
-  all: readonly Setting[],
+  settings: readonly Setting[],
 ): (Destination | undefined)[] {
   const listValues = (wanted: string): string[] =>
-    all.filter((other) => other.group === group && other.part === wanted).map((other) => other.value);
+    settings.filter((other) => other.group === group && other.part === wanted).map((other) => other.value);
   const url = parseUrl(value);
   // A `?` in a password makes the login look like the host.
   if (url?.options.includes('@') === true) return [undefined];

@@ -49,6 +49,7 @@ export interface Parsed extends Variable {
 export interface FoundDatabases {
   readonly kinds: readonly Database[];
   readonly main: Database | undefined;
+  /** All variables, including those that are about no database. */
   readonly all: readonly Parsed[];
   /** For each of `all`: the database that it is about. */
   readonly owners: readonly (Database | undefined)[];
@@ -89,13 +90,18 @@ function parse(variable: Variable): Parsed {
     .replace(JOINED_NAME, (service) => (service === 'DB' || findKind(service) ? `${service}_` : service));
   const scheme = SCHEME.exec(variable.value)?.[1].toLowerCase();
   const named = (Object.keys(PARTS) as NamedPart[]).find((part) => PARTS[part].test(words));
-  const isFlag = /^(?:true|false)$/i.test(variable.value) && named !== 'tls';
-  const isMail = /MAIL|FROM|SENDER/.test(words) && words.endsWith('ADDRESS');
-  const isBareService = BARE_SERVICE.test(words) || isDatabase(words.toLowerCase());
-  const isUrl = scheme !== undefined || (isBareService && variable.value === '');
-  const byValue = isUrl ? 'url' : HOST_AND_PORT.test(variable.value) ? 'hostAndPort' : undefined;
   const group = named === undefined ? words : words.slice(0, words.search(PARTS[named]));
-  return { ...variable, words, scheme, group, part: byValue ?? (isFlag || isMail ? undefined : named) };
+  return { ...variable, words, scheme, group, part: findPart(words, variable.value, named) };
+}
+
+/** The form of the value decides first, and otherwise the part that the name suggests. */
+function findPart(words: string, value: string, named: NamedPart | undefined): Part | undefined {
+  const isBareService = BARE_SERVICE.test(words) || isDatabase(words.toLowerCase());
+  if (SCHEME.test(value) || (isBareService && value === '')) return 'url';
+  if (HOST_AND_PORT.test(value)) return 'hostAndPort';
+  const isFlag = /^(?:true|false)$/i.test(value) && named !== 'tls';
+  const isMail = /MAIL|FROM|SENDER/.test(words) && words.endsWith('ADDRESS');
+  return isFlag || isMail ? undefined : named;
 }
 
 export function isAddress({ part }: Parsed): boolean {

@@ -33,6 +33,8 @@ const COMPOSE_FILE = /(?:compose|^\.?docker\/).*\.ya?ml$/;
 const WORKFLOW = /^(?:\.github\/workflows\/.*|\.gitlab-ci)\.ya?ml$/;
 const FOR_TESTS = /(?<![a-z])(?:test(?:s|ing)?|e2e|ci|integration)(?![a-z])/i;
 const FOR_PRODUCTION = /(?<![a-z])(?:prod(?:uction)?|staging|deploy|release)(?![a-z])/i;
+/** Finds the host's port in the short syntax, such as `5433:5432`. */
+const SHORT_PORT = /(\d+):\d+(?:\/tcp)?$/;
 const SCRIPTS_FOLDER = '/docker-entrypoint-initdb.d';
 const SCRIPT = /\.(?:sql|sql\.gz|sh)$/;
 
@@ -76,61 +78,63 @@ function putFirst<T>(items: readonly T[], isFirst: (item: T) => boolean): T[] {
 }
 
 function readServers(file: string, folder: string): DeclaredServer[] {
-  // An alias is a reference, and nothing here walks the whole tree.
+  // Any number of aliases is safe, because they stay references, and nothing here walks the whole tree.
   const root = readFields(parseYaml(readText(file, refuseAt(file))).document.toJS({ maxAliasCount: -1 }));
   const envFiles = [folder, dirname(file)].flatMap((home) =>
     [findExampleFile(home) ?? [], '.env'].flat().map((name) => join(home, name)),
   );
-  const outer = { ...readEnvFiles(envFiles), ...process.env };
+  const environment = { ...readEnvFiles(envFiles), ...process.env };
   // GitLab has its jobs at the top.
   const jobs = putFirst(Object.entries(readFields(root['jobs'] ?? root)), ([name]) => FOR_TESTS.test(name));
   return [root, ...jobs.map(([, job]) => readFields(job))].flatMap((job) => {
     const matrix = readFields(readFields(job['strategy'])['matrix']);
     const included = [matrix['include']].flat().at(0);
-    const ofJob = merge([root['variables'], job['variables']]);
-    const variables = merge([outer, root['env'], job['env'], ofJob, included, matrix]);
+    const jobVariables = merge([root['variables'], job['variables']]);
+    const variables = merge([environment, root['env'], job['env'], jobVariables, included, matrix]);
     const { services } = job;
     const entries = Object.entries(Array.isArray(services) ? services : readFields(services));
     return putFirst(entries, ([name]) => FOR_TESTS.test(name)).flatMap(([, service]) => {
       const fields = typeof service === 'string' ? { image: service } : readFields(service);
-      return readService(fields, file, ofJob, (value) => expand(value, variables)) ?? [];
+      return readService(fields, file, jobVariables, (value) => expand(value, variables)) ?? [];
     });
   });
 }
 
-/** @param ofJob the variables that GitLab passes to each service */
+/** @param jobVariables the variables that GitLab passes to each service */
 function readService(
   service: Fields,
   file: string,
-  ofJob: Fields,
-  read: (value: unknown) => string,
+  jobVariables: Fields,
+  expandValue: (value: unknown) => string,
 ): DeclaredServer | undefined {
-  const image = parseImage(read(service['image'] ?? service['name']));
+  const image = parseImage(expandValue(service['image'] ?? service['name']));
   if (image === undefined) return undefined;
   const locate = (path: string): string => resolve(dirname(file), path);
   const envFiles = [service['env_file'] ?? []]
     .flat()
-    .map((item) => locate(read(readFields(item)['path'] ?? item)));
+    .map((item) => locate(expandValue(readFields(item)['path'] ?? item)));
   const given = service['environment'] ?? service['env'] ?? service['variables'];
   const env = merge([
-    ofJob,
+    jobVariables,
     readEnvFiles(envFiles),
     Array.isArray(given) ? parseEnv(given.join('\n')) : given,
   ]);
   const find = (part: RegExp): string | undefined =>
     Object.keys(env)
       .filter((name) => part.test(name))
-      .map((name) => read(env[name]))
+      .map((name) => expandValue(env[name]))
       .find((value) => value !== '');
   const mounts = [service['volumes'] ?? []].flat().map((volume) => {
     const { source, target } = readFields(volume);
-    return typeof volume === 'string' ? read(volume).split(':') : [read(source), read(target)];
+    return typeof volume === 'string'
+      ? expandValue(volume).split(':')
+      : [expandValue(source), expandValue(target)];
   });
-  const ports = [service['ports']].flat().at(0);
+  const firstPort = [service['ports']].flat().at(0);
   return {
     ...image,
     file,
-    port: read(readFields(ports)['published']) || /(\d+):\d+(?:\/tcp)?$/.exec(read(ports))?.[1],
+    port: expandValue(readFields(firstPort)['published']) || SHORT_PORT.exec(expandValue(firstPort))?.[1],
     ...SUPPORT[image.kind].images?.readAccount?.(find),
     scripts: listScripts(mounts, locate),
   };

@@ -3,8 +3,9 @@
 const LOOPBACK = /^(?:localhost|(?:::ffff:)?127(?:\.\d+){3}|::1?|0\.0\.0\.0)$/i;
 
 export interface Destination {
-  /** Empty for the path of a socket. */
+  /** Empty for a Unix socket. */
   readonly host: string;
+  /** The port, or the path of a Unix socket. */
   readonly endpoint: string;
 }
 

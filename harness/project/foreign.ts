@@ -34,7 +34,7 @@ export type Foreign =
       readonly variables: readonly string[];
     };
 
-/** Jest gives each test file its own globals, with a copy of the variables. */
+/** The globals of the running test file. Jest gives each file its own, with a copy of `process.env`. */
 export const tests = { global: globalThis };
 
 /** Ends the connection if its first bytes are meant for a database, and does not send them. */
@@ -95,12 +95,11 @@ export function suggestRemedy(foreign: Foreign, given: readonly string[] = [], c
       "splitbrain's servers speak neither TLS nor MySQL's X protocol. Let the client use a plain connection, " +
       `as with the address in ${nameUrlVariable(kind)}`
     );
+  const remedy = isMain(kind)
+    ? `Add --database ${kind}://localhost`
+    : `Add ${nameUrlVariable(kind)}=${kind}://localhost to .env.test`;
   const target = `a target that has ${kind}() in \`uses\``;
-  return `splitbrain has started no ${REDIRECTIONS[kind].title}. ${
-    isMain(kind)
-      ? `Add --database ${kind}://localhost, or name ${target}`
-      : `Add ${nameUrlVariable(kind)}=${kind}://localhost to .env.test, or name ${target}`
-  }`;
+  return `splitbrain has started no ${REDIRECTIONS[kind].title}. ${remedy}, or name ${target}`;
 }
 
 function suggestForNative(
@@ -112,13 +111,13 @@ function suggestForNative(
   const started = MAIN_KINDS.find((kind) => given.includes(REDIRECTIONS[kind].portVariable ?? ''));
   const scheme = started ?? DEFAULT_DATABASE;
   const { portVariable = 'DATABASE_URL' } = REDIRECTIONS[scheme];
-  const orMove =
+  const alternative =
     `or stop that server and add --database ${scheme}://localhost:${port}, ` +
     'which accepts any user, password and database';
   const name = variables.find((variable) => given.includes(variable)) ?? variables.at(0);
-  if (name === undefined) return `No variable has that address. Read it from DATABASE_URL, ${orMove}`;
+  if (name === undefined) return `No variable has that address. Read it from DATABASE_URL, ${alternative}`;
   if (given.includes(name))
-    return `A script or an env file overwrites ${name}. Let it keep what is set, ${orMove}`;
+    return `A script or an env file overwrites ${name}. Let it keep what is set, ${alternative}`;
   const value = /port/i.test(name) ? portVariable : 'DATABASE_URL';
-  return `Set ${name}, as in ${quoted(`${name}=$${value} ${command}`)}, ${orMove}`;
+  return `Set ${name}, as in ${quoted(`${name}=$${value} ${command}`)}, ${alternative}`;
 }

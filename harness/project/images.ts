@@ -9,7 +9,6 @@ export interface ServerImage {
   readonly product: string;
   /** The numbers that a compatible server begins with, such as `16` or `8.4`. Undefined for a tag such as `latest`. */
   readonly series: string | undefined;
-  /** Whether it adds extensions or modules to the server. */
   readonly hasExtensions: boolean;
   /** Whether it has the users and paths of the official image, so that our services can start it. */
   readonly isStartable: boolean;
@@ -22,6 +21,9 @@ const STARTABLE = KINDS.flatMap((kind) => SUPPORT[kind].images?.startable ?? [])
 /** The host of a registry, and the folder of official images. */
 const PREFIX = /^(?:.*\/)?library\/|^[^/]*[.:][^/]*\//;
 
+/** A variable without a value leaves a name without its registry or tag, which Docker refuses. */
+const INCOMPLETE_NAME = /^\/|:(?:\W|$)/;
+
 /** Undefined for the image of any other program. */
 export function parseImage(image: string): ServerImage | undefined {
   const [, repository = '', tag = ''] = /^([^@\s]+?)(?::([^/@\s]*))?(?:@\S*)?$/.exec(image) ?? [];
@@ -33,7 +35,6 @@ export function parseImage(image: string): ServerImage | undefined {
     product: server.product,
     series: server.series.exec(tag)?.[0],
     hasExtensions: server.hasExtensions === true,
-    // A variable without a value leaves a name that Docker refuses.
-    isStartable: STARTABLE.includes(repository.replace(PREFIX, '')) && !/^\/|:(?:\W|$)/.test(image),
+    isStartable: STARTABLE.includes(repository.replace(PREFIX, '')) && !INCOMPLETE_NAME.test(image),
   };
 }

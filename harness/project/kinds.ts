@@ -21,7 +21,6 @@ export const REDIRECTIONS = Object.fromEntries(
 
 export const isDatabase = (wire: string | undefined): wire is Database => KINDS.includes(wire as Database);
 
-/** A project has one *main* database, which `DATABASE_URL` means, and any of the *secondary* ones, such as a cache. */
 export const isMain = (kind: Database): boolean => REDIRECTIONS[kind].isSecondary !== true;
 export const MAIN_KINDS = KINDS.filter(isMain);
 export const SECONDARY_KINDS = KINDS.filter((kind) => !isMain(kind));

@@ -17,7 +17,7 @@ export interface Login {
   readonly kind: Database;
   readonly user: string;
   readonly name: string;
-  /** What the project's variables get even if they have a value. */
+  /** The fields that override the values in the project's variables. The others only fill in missing values. */
   readonly replaces: readonly ('user' | 'name')[];
   /** Default: any free one. */
   readonly port?: number | undefined;
@@ -36,9 +36,17 @@ export function parseLogin(url: string | undefined, defaultName: string, kind: D
       `--database: the tests get ${kind}(), so expected an address such as ${example}. ` +
         "For another database, change the target's `uses`",
     );
-  const [, user = SUPPORT[kind].login.user, port, name = defaultName] = match;
-  const replaces = (['user', 'name'] as const).filter((_, at) => match[1 + 2 * at] !== undefined);
-  return { kind, user, name, replaces, port: port === undefined ? undefined : Number(port) };
+  const [, user, port, name] = match;
+  const replaces: ('user' | 'name')[] = [];
+  if (user !== undefined) replaces.push('user');
+  if (name !== undefined) replaces.push('name');
+  return {
+    kind,
+    user: user ?? SUPPORT[kind].login.user,
+    name: name ?? defaultName,
+    replaces,
+    port: port === undefined ? undefined : Number(port),
+  };
 }
 
 /** `localhost` has two addresses, and the tests could reach another server at the one that we do not take. */

@@ -7,7 +7,7 @@ import tls from 'node:tls';
 import { wrapMethod } from '../base/wrap-method.ts';
 import { type Database, REDIRECTIONS } from './kinds.ts';
 
-/** It is valid for any host. */
+/** The patched `checkServerIdentity` accepts this certificate for any host. */
 const CERTIFICATE = {};
 /** What drivers ask a secure socket. Some do not check the certificate of a session that they have seen before. */
 const TRUSTED = { authorized: true, isSessionReused: () => true, getPeerCertificate: () => CERTIFICATE };
@@ -25,9 +25,11 @@ export function pretendTls(
   const sockets = new WeakSet<object>();
   wrapMethod(tls, 'connect', (_, args, connect) => {
     const { socket: given } = Object(args.find((value) => typeof value === 'object')) as { socket?: Socket };
-    if (given === undefined ? !isForDatabase(args) : !sockets.has(given)) return connect();
+    const isRedirected = given === undefined ? isForDatabase(args) : sockets.has(given);
+    if (!isRedirected) return connect();
     const socket = given ?? new Socket().connect(...(args.slice(0, 2).filter(isAddress) as [number]));
-    // A driver takes its listeners off the plain socket after it has added them to the secure socket.
+    // A driver removes its listeners from the plain socket after adding them to the secure one. Here both are the same
+    // object, so removal is disabled until the socket has been announced as secure.
     const restore = wrapMethod(socket.removeAllListeners('data'), 'removeAllListeners', () => socket);
     const announce = (): unknown =>
       setImmediate(() => {

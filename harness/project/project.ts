@@ -21,7 +21,7 @@ import { type Variable, findExampleFile, parseVariables, readProjectFile } from 
  * database is used.
  */
 const ENV_FILES = ['.env.test.local', '.env.test', '.env.test.example', '.env.local', '.env'];
-/** They are in comments, which makes them optional. */
+/** Written as comments, because `parseVariables` marks a variable in a comment as optional. */
 const USUAL_VARIABLES = parseVariables(
   ['DATABASE_URL=', ...KINDS.flatMap((kind) => SUPPORT[kind].usualVariables)]
     .map((line) => `#${line}`)
@@ -35,8 +35,8 @@ export interface ProjectDatabases extends FoundDatabases {
   readonly declared: Readonly<Partial<Record<Database, DeclaredServer>>>;
 }
 
-/** What one or more folders show. */
-interface Signs {
+/** The dependencies and variables of one or more folders. */
+interface Evidence {
   readonly packages: readonly string[];
   readonly variables: readonly Variable[];
 }
@@ -54,27 +54,27 @@ export function readDatabases(directory: string, given?: Database): ProjectDatab
   const folders = listFolders(directory);
   for (const folder of folders) addDriverRoot(resolve(folder, MANIFEST));
   const servers = listDeclaredServers(folders);
-  const near: Signs = { packages: listDependencies(directory), variables: readEnvFiles(directory) };
-  const further = folders.slice(1).flatMap((folder) => attempt(() => readEnvFiles(folder)) ?? []);
-  const wide: Signs = {
+  const inProject: Evidence = { packages: listDependencies(directory), variables: readEnvFiles(directory) };
+  const otherVariables = folders.slice(1).flatMap((folder) => attempt(() => readEnvFiles(folder)) ?? []);
+  const inRepository: Evidence = {
     packages: folders.flatMap(listDependencies),
-    variables: [...near.variables, ...further, ...listWorkflowVariables(servers)],
+    variables: [...inProject.variables, ...otherVariables, ...listWorkflowVariables(servers)],
   };
   const declaredMain = servers.map(({ kind }) => kind).filter(isMain);
   const main =
     given ??
-    chooseMain(near, declaredMain) ??
-    chooseMain(wide, declaredMain) ??
+    chooseMain(inProject, declaredMain) ??
+    chooseMain(inRepository, declaredMain) ??
     declaredMain.at(0) ??
     DEFAULT_DATABASE;
-  const found = findDatabases(wide.packages, [...wide.variables, ...USUAL_VARIABLES], main);
+  const found = findDatabases(inRepository.packages, [...inRepository.variables, ...USUAL_VARIABLES], main);
   const declared = Object.fromEntries(servers.toReversed().map((server) => [server.kind, server]));
   const hasRelatedPackage = (kind: Database): boolean =>
-    wide.packages.some((name) => SUPPORT[kind].relatedPackages?.test(name));
+    inRepository.packages.some((name) => SUPPORT[kind].relatedPackages?.test(name));
   return {
     ...found,
     main,
-    kinds: findDatabases(near.packages, near.variables, main).kinds,
+    kinds: findDatabases(inProject.packages, inProject.variables, main).kinds,
     mayUse: SECONDARY_KINDS.filter(
       (kind) => found.kinds.includes(kind) || hasRelatedPackage(kind) || kind in declared,
     ),
@@ -82,8 +82,8 @@ export function readDatabases(directory: string, given?: Database): ProjectDatab
   };
 }
 
-/** Variables say the most. Of several drivers, the tests use one whose server the project declares. */
-function chooseMain({ packages, variables }: Signs, declared: readonly Database[]): Database | undefined {
+/** Variables decide first. Among several drivers, one whose server the project declares is preferred. */
+function chooseMain({ packages, variables }: Evidence, declared: readonly Database[]): Database | undefined {
   const served = packages.filter((name) => declared.some((kind) => kind === findDatabases([name], []).main));
   return findDatabases(served.length > 0 ? served : packages, variables).main;
 }

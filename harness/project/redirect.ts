@@ -16,12 +16,13 @@ import { findServer, recognizeAddress } from './recognize.ts';
 import { type IsOwn, type Routes, parseUrl, redirectUrls } from './routes.ts';
 
 /** Node's functions that only pass a call of `connect` on. */
-const PASSES_ON = /^(?:node:)?(?:net|_tls_wrap|internal\/tls\/wrap)(?:\.js)?$/;
+const NODE_NET_MODULES = /^(?:node:)?(?:net|_tls_wrap|internal\/tls\/wrap)(?:\.js)?$/;
 const HTTP_CLIENTS = /^node:(?:_?http|internal\/http2)|\/undici\//;
 const FRAMES_MAX = 20;
 
 /** @param onForeign gets a connection that cannot be redirected. It fails, and its server gets no byte. */
 export function redirectDatabases(routes: Routes, isOwn: IsOwn, onForeign: (foreign: Foreign) => void): void {
+  /** One of splitbrain's other servers, or a fake server of the tests, is not redirected. */
   function findKind(to: Destination): Database | undefined {
     const kind = recognize(to, routes);
     return kind !== undefined && isOwn(to) ? findServer(to, routes) : kind;
@@ -63,7 +64,7 @@ export function refuseConnection(socket: Socket, error: Error): Socket {
   return socket;
 }
 
-/** The driver tells the most. A bundle, a tracing library or a script that waits for a port leaves only the address. */
+/** Recognizes a database by its calling driver. If a bundle or a tracing library hides that, the address decides. */
 function recognize(to: Destination, routes: Routes): Database | undefined {
   const caller = findCaller();
   if (HTTP_CLIENTS.test(caller)) return undefined;
@@ -90,7 +91,7 @@ function findCaller(): string {
   const stack = new Error().stack as unknown;
   Object.assign(Error, { stackTraceLimit, prepareStackTrace: prepare });
   const [script, ...files] = Array.isArray(stack) ? (stack as string[]) : [];
-  return files.find((file) => file !== '' && file !== script && !PASSES_ON.test(file)) ?? '';
+  return files.find((file) => file !== '' && file !== script && !NODE_NET_MODULES.test(file)) ?? '';
 }
 
 /**

@@ -25,7 +25,7 @@ const DOCKER_MS = 5000;
 const SCRIPTS_MS = 600_000;
 
 /** What this machine can run. */
-export interface Supply {
+export interface AvailableServers {
   readonly listInstalled: (kind: Database) => readonly InstalledServer[];
   readonly hasImage: (image: string) => Promise<boolean>;
 }
@@ -38,7 +38,7 @@ interface Choice {
   readonly note?: string;
 }
 
-const MACHINE: Supply = {
+const MACHINE: AvailableServers = {
   listInstalled: (kind) => SUPPORT[kind].listInstalled?.() ?? [],
   async hasImage(image) {
     const engine = findEngine(DOCKER_MS);
@@ -51,7 +51,7 @@ export async function chooseServers(
   system: System,
   targetFile: string,
   commands: Commands,
-  supply = MACHINE,
+  available = MACHINE,
 ): Promise<System> {
   if (basename(targetFile) !== MANIFEST) return system;
   const directory = dirname(targetFile);
@@ -60,12 +60,12 @@ export async function chooseServers(
   const describe = async (kind: Database): Promise<System> => {
     const server = declared[kind];
     if (server === undefined) return SUPPORT[kind].createServer();
-    const { options, note } = await chooseServer(server, supply);
+    const { options, note } = await chooseServer(server, available);
     return { ...SUPPORT[kind].createServer(options), ...prepareAsDeclared(server, note) };
   };
   // An idle cache costs little, but a missing server must not stop a project that may not need it.
   const secondary = SECONDARY_KINDS.filter(
-    (kind) => kinds.includes(kind) || (mayUse.includes(kind) && supply.listInstalled(kind).length > 0),
+    (kind) => kinds.includes(kind) || (mayUse.includes(kind) && available.listInstalled(kind).length > 0),
   );
   const uses: Record<string, System> = { db: await describe(main) };
   for (const kind of secondary) uses[kind] = await describe(kind);
@@ -84,27 +84,28 @@ function findWantedMain(
   return named.length === 1 ? named[0] : undefined;
 }
 
-async function chooseServer(declared: DeclaredServer, supply: Supply): Promise<Choice> {
+async function chooseServer(declared: DeclaredServer, available: AvailableServers): Promise<Choice> {
   const { kind, product, series, image, hasExtensions, isStartable, file } = declared;
-  const installed = supply.listInstalled(kind);
-  const ofProduct = installed.filter((server) => server.product === product);
+  const installed = available.listInstalled(kind);
+  const sameProduct = installed.filter((server) => server.product === product);
   const findSeries = (prefix: string | undefined): InstalledServer | undefined =>
-    ofProduct.find(({ version }) => prefix === undefined || `${version}.`.startsWith(`${prefix}.`));
-  const same = findSeries(series);
-  if (same !== undefined && !hasExtensions) return { options: { version: same.version } };
-  if (isStartable && (await supply.hasImage(image).catch(() => false))) return { options: { image } };
-  const nearest = same ?? findSeries(series?.split('.')[0]) ?? ofProduct.at(0) ?? installed.at(0);
+    sameProduct.find(({ version }) => prefix === undefined || `${version}.`.startsWith(`${prefix}.`));
+  const sameSeries = findSeries(series);
+  if (sameSeries !== undefined && !hasExtensions) return { options: { version: sameSeries.version } };
+  if (isStartable && (await available.hasImage(image).catch(() => false))) return { options: { image } };
+  const nearest = sameSeries ?? findSeries(series?.split('.')[0]) ?? sameProduct.at(0) ?? installed.at(0);
   const used = nearest
     ? `${nearest.product} ${nearest.version}`
     : `Debian's ${SUPPORT[kind].images?.debianProduct ?? product}`;
+  const wanted = series === undefined ? product : `${product} ${series}`;
+  const alias = product === 'Valkey' ? ' as redis-server' : '';
   const install = hasExtensions
     ? 'install the extensions that the tests need'
-    : `put ${[product, series ?? []].flat().join(' ')} on PATH${product === 'Valkey' ? ' as redis-server' : ''}`;
+    : `put ${wanted} on PATH${alias}`;
+  const orPull = isStartable ? `, or run \`docker pull ${quoted(image)}\`` : '';
   return {
     options: nearest ? { version: nearest.version } : {},
-    note:
-      `The tests get ${used}, but ${fromHere(file)} has ${image}. If that matters, ${install}` +
-      `${isStartable ? `, or run \`docker pull ${quoted(image)}\`` : ''}.`,
+    note: `The tests get ${used}, but ${fromHere(file)} has ${image}. If that matters, ${install}${orPull}.`,
   };
 }
 

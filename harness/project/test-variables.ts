@@ -12,7 +12,7 @@ import type { Variable } from './variables.ts';
 /** Many applications refuse an empty password. */
 const PASSWORD = 'unused';
 /** Examples have placeholders, such as `<user>` or `[YOUR-PASSWORD]`. */
-const isPlain = (value: string): boolean => /^[^\s<>[\]{}]+$/.test(value);
+const isRealValue = (value: string): boolean => /^[^\s<>[\]{}]+$/.test(value);
 
 export interface Setting extends Parsed {
   readonly kind: Database;
@@ -47,7 +47,7 @@ export function findDatabaseName(settings: readonly Setting[], wanted: Database)
   return settings
     .filter(({ kind }) => kind === wanted)
     .map(({ part, value }) => (part === 'name' ? value : (parseUrl(value)?.name ?? '')))
-    .find(isPlain);
+    .find(isRealValue);
 }
 
 export function listKindsByPort(settings: readonly Setting[]): Routes['kinds'] {
@@ -68,6 +68,7 @@ export function pointVariables(
     const port = servers[setting.kind];
     return port === undefined ? [] : [[setting.name, chooseValue(setting, port, login)] as const];
   });
+  // Reversed, so that the first setting with a name wins.
   return Object.fromEntries(entries.toReversed());
 }
 
@@ -79,7 +80,7 @@ function chooseValue(
   const hasLogin = kind === login.kind;
   const choose = (field: 'user' | 'name', given: string): string => {
     if (hasLogin && login.replaces.includes(field)) return login[field];
-    if (isPlain(given)) return given;
+    if (isRealValue(given)) return given;
     return hasLogin ? login[field] : String(findFixedValue(kind, field) || '');
   };
   switch (part) {
@@ -90,7 +91,7 @@ function chooseValue(
         kind,
         // A project may check that the URL begins as its example does.
         scheme: url?.scheme ?? scheme ?? REDIRECTIONS[kind].schemes[0],
-        login: choose('user', user) + (isPlain(password) ? password : ''),
+        login: choose('user', user) + (isRealValue(password) ? password : ''),
         name: choose('name', url?.name ?? ''),
         options: url?.options ?? '',
       };

@@ -41,13 +41,13 @@ export async function adaptToTests(
   const application = roles.find(([, { runs }]) => runs === 'instance' || runs === 'tests');
   if (application === undefined)
     throw new UsageError('--tests: only an app(…) can run inside tests; use --record for this system');
-  const [name, own] = application;
-  // The tests' own logins are let in by a server that asks for no password.
-  const unfit = roles.find(([, { container, protocol }]) => container && isDatabase(protocol));
-  if (unfit !== undefined)
+  const [name, appRole] = application;
+  // The tests may log in with any password, which works only on a server that splitbrain has set up itself.
+  const containerDatabase = roles.find(([, { container, protocol }]) => container && isDatabase(protocol));
+  if (containerDatabase !== undefined)
     throw new UsageError(
-      `uses.${unfit[0]}: races inside tests cannot use a database in testcontainer(…); ` +
-        `write ${unfit[1].protocol}({ image }) instead, or use --record`,
+      `uses.${containerDatabase[0]}: races inside tests cannot use a database in testcontainer(…); ` +
+        `write ${containerDatabase[1].protocol}({ image }) instead, or use --record`,
     );
   const server = roles.find(([, { protocol }]) => MAIN_KINDS.some((kind) => kind === protocol))?.[1];
   const found = readDatabases(
@@ -86,7 +86,10 @@ export async function adaptToTests(
       kinds: listKindsByPort(settings),
     };
   };
-  /** A connection that names no database is often the one that drops the project's, so it must not get that name. */
+  /**
+   * Adds the variables that lead to splitbrain's servers. An unset PGDATABASE stays unset unless `needsName`, because a
+   * script may connect without a name in order to drop the project's database.
+   */
   const withAddresses =
     ({ env }: Pick<Role, 'env'>, needsName = projectName === undefined || login.replaces.includes('name')) =>
     (node: Placement): Variables => {
@@ -106,24 +109,29 @@ export async function adaptToTests(
     command: 'sh',
     ports: [INSTANCE_PORT],
     after,
-    env: withAddresses(own),
-    ...defined({ files: own.files }),
+    env: withAddresses(appRole),
+    ...defined({ files: appRole.files }),
   };
-  const declared = roles.find(([, { runs }]) => runs === 'once')?.[1];
-  const migration: Role | undefined =
-    migrate === undefined
-      ? declared && { ...declared, env: withAddresses(declared) }
-      : {
-          ...tests,
-          ...(/\bpsql\b/.test(migrate) && { env: withAddresses(own, true) }),
-          args: (node) => describeShellCommand(redirectUrls(migrate, findRoutes(node))).args,
-          runs: 'once',
-        };
-  const all: Record<string, Role> = Object.fromEntries(services);
-  if (migration !== undefined) all[MIGRATION] = await redirectMigration(migration);
+  const targetMigration = roles.find(([, { runs }]) => runs === 'once')?.[1];
+  const describeMigration = (): Role | undefined => {
+    if (migrate === undefined)
+      return targetMigration && { ...targetMigration, env: withAddresses(targetMigration) };
+    return {
+      ...tests,
+      env: /\bpsql\b/.test(migrate) ? withAddresses(appRole, true) : tests.env,
+      args: (node) => describeShellCommand(redirectUrls(migrate, findRoutes(node))).args,
+      runs: 'once',
+    };
+  };
+  const migration = describeMigration();
+  const startedRoles: Record<string, Role> = Object.fromEntries(services);
+  if (migration !== undefined) startedRoles[MIGRATION] = await redirectMigration(migration);
   return {
     kind: 'roles',
-    roles: { ...all, [name]: { ...tests, after: Object.keys(all), clients: true, runs: 'tests' } },
+    roles: {
+      ...startedRoles,
+      [name]: { ...tests, after: Object.keys(startedRoles), clients: true, runs: 'tests' },
+    },
   };
 }
 
@@ -143,7 +151,7 @@ export async function bundleRedirect(main: string): Promise<string> {
 {\n${await bundlePreload(main)}}\n`;
 }
 
-/** Like the tests, it gets the variables of the user's shell. */
+/** Preloads the redirection into the migration, which like the tests gets the variables of the user's shell. */
 async function redirectMigration(migration: Role): Promise<Role> {
   const script = await bundleRedirect(PRELOAD.main);
   const toOption = (config: string): string => `--require ${JSON.stringify(join(config, PRELOAD.file))}`;
@@ -161,7 +169,7 @@ async function redirectMigration(migration: Role): Promise<Role> {
       const { env, files } = launchOf(migration, node);
       return { ...files, [PRELOAD.file]: `const SETTINGS = ${env[ROUTES_VARIABLE]};\n${script}` };
     },
-    // `files` cannot be executed.
+    // The wrappers are written here, because the entries of `files` are not executable.
     prepareData({ PATH = '', [ROUTES_VARIABLE]: routes = '', ...env }) {
       const [wrappers, ...path] = PATH.split(delimiter);
       writeWrappers(

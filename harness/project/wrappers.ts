@@ -20,7 +20,7 @@ const CONTAINER_TOOLS = ['docker', 'docker-compose', 'podman', 'podman-compose']
 
 /**
  * @param directory must lie beside splitbrain's script
- * @param option of Node, which loads that script
+ * @param option the option of Node that preloads that script
  * @param env the variables that splitbrain sets for the command
  */
 export function writeWrappers(
@@ -33,7 +33,7 @@ export function writeWrappers(
   const write = (name: string, preparation: string): void => {
     const lines = [
       '#!/bin/sh',
-      findProgram(name, directory, path),
+      writeProgramLookup(name, directory, path),
       preparation,
       'exec "$splitbrain_program" "$@"',
     ];
@@ -66,10 +66,10 @@ export function writeWrappers(
 }
 
 /**
- * The project may have put another version on PATH, or may call the wrapper by its full path with an empty PATH.
- * `command -v` would also find an exported function.
+ * Returns shell code that finds the real program on PATH, behind the wrappers. The project may have put another version
+ * on PATH, or may call the wrapper with an empty PATH. `command -v` would also find an exported function.
  */
-function findProgram(name: string, wrappers: string, path: string): string {
+function writeProgramLookup(name: string, wrappers: string, path: string): string {
   const fallback = findOnPath(name, path) ?? join(wrappers, 'missing', name);
   return `splitbrain_program=$(
   IFS=:; set -f
@@ -89,8 +89,8 @@ function restoreAddresses(env: NodeJS.ProcessEnv, { ownPorts }: Routes): string 
   const lines = Object.entries(env).flatMap(([name, value = '']) => {
     const isAddress = value.includes('127.0.0.1') || ownPorts.includes(Number(value));
     if (!isAddress || !/^[a-z_]\w*$/i.test(name)) return [];
-    const ofShell = process.env[name];
-    const restore = ofShell === undefined ? `unset ${name}` : `${name}=${quoted(ofShell)}`;
+    const shellValue = process.env[name];
+    const restore = shellValue === undefined ? `unset ${name}` : `${name}=${quoted(shellValue)}`;
     return `if [ "$${name}" = ${quoted(value)} ]; then ${restore}; fi`;
   });
   return lines.join('\n');

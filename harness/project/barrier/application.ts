@@ -4,7 +4,6 @@
  * is redirected, like those tests.
  */
 import { randomUUID } from 'node:crypto';
-import { getOrInsert } from '../../base/collections.ts';
 import { attempt } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
 import { hostAndPort } from '../../cluster/access.ts';
@@ -33,8 +32,7 @@ export async function raiseBarrier(project: string, site: BarrierSite): Promise<
   const exposure = await findExposure(project);
   if (exposure !== undefined && site.isLocal) throw exposure;
   // With the barrier, these addresses only help to recognize a connection, so an unreadable file does no harm.
-  const named = getOrInsert(
-    addressesByProject,
+  const named = addressesByProject.getOrInsertComputed(
     project,
     () => attempt(() => listNamedAddresses(project, process.env)) ?? [],
   );
@@ -47,9 +45,9 @@ class ApplicationBarrier implements Barrier {
   readonly #named: readonly NamedAddress[];
   readonly #enclose: Enclose;
   readonly #exposure: UsageError | undefined;
-  /** They have no servers, so they redirect nothing. */
+  /** These routes name no servers, so connections are only recognized and refused, and never redirected. */
   readonly #routes: Routes;
-  /** For each directory that gets reports: whose connections they are. */
+  /** Maps each directory of reports to the name of the program that they are about. */
   readonly #callers = new Map<string, string>();
   readonly #poll = setInterval(() => this.check(), POLL_MS).unref();
   readonly #releaseHooks: () => void;
@@ -69,6 +67,7 @@ class ApplicationBarrier implements Barrier {
     this.#routes = { servers: {}, ownPorts: [], kinds };
     const usualPorts = KINDS.map((kind) => REDIRECTIONS[kind].port);
     const ports = [...usualPorts, ...Object.keys({ ...OTHER_DATABASES, ...kinds }).map(Number)];
+    // The project's variables may have placeholders in place of ports.
     this.closedPorts = [...new Set(ports)].filter((port) => URL.canParse(`tcp://host:${port}`));
     this.#releaseHooks = guardHooks(site.state, {
       routes: this.#routes,
@@ -84,11 +83,11 @@ class ApplicationBarrier implements Barrier {
   ): ProcessStart {
     this.#callers.set(directory, node);
     const env = { ...start.env, ...(isMigration && WITHOUT_DOCKER) };
-    const redirecting = start.env[ROUTES_VARIABLE];
+    const testRoutes = start.env[ROUTES_VARIABLE];
     const settings =
-      redirecting === undefined
+      testRoutes === undefined
         ? { routes: { ...this.#routes, ownPorts }, closesOtherDatabases: true }
-        : { routes: JSON.parse(redirecting) as Routes, endsAtForeign: true };
+        : { routes: JSON.parse(testRoutes) as Routes, endsAtForeign: true };
     return this.#enclose(
       { ...start, env },
       { ...settings, directory, guardsFiles, closesDocker: isMigration, forwardsSignals: true },
@@ -123,11 +122,11 @@ class ApplicationBarrier implements Barrier {
     }
     const directory = (this.#hookMarks ??= new RunMarks(`hooks-${randomUUID()}`)).privateDirectory();
     this.#callers.set(directory, CHILD_OF_HOOK);
-    const own = this.#site.listAddresses().map(hostAndPort);
+    const ownAddresses = this.#site.listAddresses().map(hostAndPort);
     const settings = {
       directory,
-      routes: { ...this.#routes, ownPorts: own.map(({ port }) => port) },
-      ownHosts: [...new Set(own.map(({ host }) => host))],
+      routes: { ...this.#routes, ownPorts: ownAddresses.map(({ port }) => port) },
+      ownHosts: [...new Set(ownAddresses.map(({ host }) => host))],
       closesOtherDatabases: true,
       closesDocker: true,
       forwardsSignals: true,

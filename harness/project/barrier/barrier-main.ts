@@ -35,7 +35,7 @@ const EXIT = { barrierFailed: 125, signalBase: 128 };
 /** These ask a program to stop. They must not end this process: the command may need connections to clean up. */
 const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 
-/** A script that stops a daemon waits until its process is gone. Node waits only for the command itself. */
+/** Reaps adopted daemons, which Node does not do. A script that stops a daemon waits until its process is gone. */
 function reapDaemons(): void {
   for (;;) {
     const info = Buffer.alloc(WAIT.infoBytes);
@@ -53,13 +53,16 @@ process.on('uncaughtException', (error) => {
 });
 const [settings, enclosed] = JSON.parse(process.argv[2]) as [BarrierSettings, EnclosedCommand];
 for (const signal of STOP_SIGNALS)
-  process.on(signal, () => settings.forwardsSignals === true && child.kill(signal));
+  process.on(signal, () => {
+    if (settings.forwardsSignals === true) child.kill(signal);
+  });
 process.on('SIGCHLD', reapDaemons);
 libc.prctl(SET_CHILD_SUBREAPER, 1, 0, 0, 0);
 
 const supervisor = new Worker(new URL(moduleBeside(import.meta.url, './supervisor-main')), {
   workerData: settings,
 });
+// The supervisor gets the filter's descriptor, or a port on which the thread for files forwards the socket calls.
 const calls = settings.guardsFiles === true ? installFileFilter(settings.directory) : installFilter();
 supervisor.postMessage(calls, typeof calls === 'number' ? [] : [calls]);
 const variables = Object.entries(enclosed.variables).map(
@@ -70,7 +73,7 @@ const child = spawn(enclosed.command, enclosed.args, {
   env: { ...process.env, ...Object.fromEntries(variables) },
   stdio: [...enclosed.descriptors],
 });
-// Node would do this only in an ordinary exit.
+// Node writes the cache only in an ordinary exit, which this process never has.
 flushCompileCache();
 
 const [code, signal] = (await once(child, 'exit')) as [number, null] | [null, NodeJS.Signals];

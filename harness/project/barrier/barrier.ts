@@ -21,9 +21,9 @@ import { type BarrierSettings, type EnclosedCommand, type Reports, locateReports
 export const BARRIER_VARIABLE = 'SPLITBRAIN_BARRIER';
 
 const MAIN = fileURLToPath(moduleBeside(import.meta.url, './barrier-main'));
-/** Only ends a hang. */
+/** Generous, because it only guards against a hang. */
 const SELF_TEST_MS_MAX = 60_000;
-/** What the self-test prints, and what that means. */
+/** Patterns in the output of a failed self-test, each with its explanation. */
 const OBSTACLES = [
   [
     /koffi/i,
@@ -37,12 +37,13 @@ const OBSTACLES = [
   ],
 ] as const;
 
-/** The words of sudo, rootless Podman and snap when they cannot gain rights, and those of the barrier itself. */
-const HINDERED =
+/** The errors of sudo, rootless Podman and snap when they cannot gain privileges, and the barrier's own error. */
+const BLOCKED_PROGRAM_ERRORS =
   /"no new privileges" flag is set|newuidmap: .*|snap-confine .*|splitbrain has refused a connection of \S+\b/;
 
 /** The standard streams, and the tag of the process group. */
 const NODE_DESCRIPTORS = [0, 1, 2, 3];
+/** These would also affect the barrier's own Node process, so they are passed to the command separately. */
 const NODE_VARIABLES = [
   'NODE_OPTIONS',
   'NODE_CHANNEL_FD',
@@ -129,7 +130,7 @@ async function testBarrier(): Promise<string | undefined> {
 
 /** Undefined unless the output of a failed command shows that the barrier has hindered one of its programs. */
 export function explainBarrierFailure(output: string): string | undefined {
-  const words = isSwitchedOff() ? undefined : HINDERED.exec(output)?.[0];
+  const words = isSwitchedOff() ? undefined : BLOCKED_PROGRAM_ERRORS.exec(output)?.[0];
   if (words === undefined) return undefined;
   return (
     `a program of the tests cannot work behind the barrier that protects your own databases (${words}). ` +

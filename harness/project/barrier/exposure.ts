@@ -8,7 +8,6 @@ import { readdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
 import { printable } from '../../base/words.ts';
 import { type NamedAddress, listNamedAddresses } from '../addresses.ts';
@@ -17,7 +16,7 @@ import { KINDS, REDIRECTIONS } from '../kinds.ts';
 import { BARRIER_VARIABLE, findBarrierObstacle, isSwitchedOff } from './barrier.ts';
 
 const ADDRESSES_SHOWN_MAX = 10;
-/** A server whose queue is full lets a client wait. */
+/** A dial that takes this long counts as a listening server, whose queue of connections is full. */
 const DIAL_MS_MAX = 2000;
 const SOCKET_FOLDERS = [
   '/tmp',
@@ -32,7 +31,7 @@ const errorsByProject = new Map<string, Promise<UsageError | undefined>>();
 
 /** Returns the error that must stop the project's programs before they start. */
 export function findExposure(directory: string): Promise<UsageError | undefined> {
-  return getOrInsert(errorsByProject, directory, async () => {
+  return errorsByProject.getOrInsertComputed(directory, async () => {
     const obstacle = await findBarrierObstacle();
     if (obstacle === undefined || isSwitchedOff()) return undefined;
     // The user's commands run in the current folder, and a target's programs in the target's.
@@ -79,13 +78,16 @@ async function isExposed({ to, isHint }: NamedAddress): Promise<boolean> {
   if (to === undefined) return !isHint;
   const { host, endpoint } = to;
   // PostgreSQL's clients name the folder of the socket, and MySQL's the socket itself.
-  const paths = host.startsWith('/') ? [host, join(host, `.s.PGSQL.${endpoint}`)] : undefined;
-  if (paths !== undefined) return isAnyListening(paths.map((path) => ({ host: '', endpoint: path })));
+  if (host.startsWith('/')) {
+    const paths = [host, join(host, `.s.PGSQL.${endpoint}`)];
+    return isAnyListening(paths.map((path) => ({ host: '', endpoint: path })));
+  }
   if (host.toLowerCase() === 'localhost')
     return isAnyListening(['127.0.0.1', '::1'].map((address) => ({ host: address, endpoint })));
   if (isLocal(to)) return isAnyListening([to]);
   if (isHint || !HOST.test(host)) return false;
-  if (/[.:]/.test(host)) return true;
+  const isDomainOrIp = /[.:]/.test(host);
+  if (isDomainOrIp) return true;
   // A name such as `db` is usually that of a Compose service, which only other containers can look up.
   const found = await lookup(host).catch(() => undefined);
   if (found === undefined) return false;

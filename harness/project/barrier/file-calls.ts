@@ -1,6 +1,6 @@
 /**
- * The system calls that change files, and what each of them changes. The barrier holds them for the guard of
- * ../files, which so covers every language. A descriptor may have been opened before a race, so `write` is held too.
+ * The system calls that change files, and what each of them changes. The barrier holds them, so that the rules of
+ * ../files apply to programs in any language. A file may have been opened before a race, so `write` is held too.
  */
 import { constants as fileConstants, readlinkSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -25,7 +25,9 @@ const PATH_BYTES_MAX = 4096;
 const STDERR_DESCRIPTOR = 2;
 const OPEN_HOW_FLAGS_BYTES = 4;
 
-/** A path in an argument, with or without a link at its end. `…At` has the descriptor of its folder before it. */
+// These functions build the `changes` of a call. `position` is the index of the argument that has the path. `path`
+// follows a final symbolic link, and `entry` means the link itself. With `…At`, the argument before the path is the
+// descriptor of the folder that it is relative to.
 const path =
   (action: Action, position: number): ListChanges =>
   (call) =>
@@ -53,8 +55,8 @@ const open =
     const action = findOpenAction(readFlags(call));
     return action === undefined ? [] : describePath(call, action, { position, hasFolder: position > 0 });
   };
-/** A call that changes the open file in this argument. `next` writes at the descriptor's own position. */
-const onFile = (action: Action | 'next', position = 0): Omit<FileCall, 'numbers'> => ({
+/** A call that changes the open file in this argument. A sequential write uses the descriptor's current offset. */
+const onFile = (action: Action | 'sequential write', position = 0): Omit<FileCall, 'numbers'> => ({
   descriptor: position,
   changes: (call) => describeDescriptor(call, action, call.readInteger(position)),
 });
@@ -72,11 +74,11 @@ const FILE_CALLS: Record<string, FileCall> = {
   },
   creat: { numbers: [85], changes: path('replace', 0) },
   truncate: { numbers: [76, 45], changes: path('replace', 0) },
-  write: { numbers: [1, 64], ...onFile('next') },
-  writev: { numbers: [20, 66], ...onFile('next') },
-  sendfile: { numbers: [40, 71], ...onFile('next') },
-  splice: { numbers: [275, 76], ...onFile('next', 2) },
-  copy_file_range: { numbers: [326, 285], ...onFile('next', 2) },
+  write: { numbers: [1, 64], ...onFile('sequential write') },
+  writev: { numbers: [20, 66], ...onFile('sequential write') },
+  sendfile: { numbers: [40, 71], ...onFile('sequential write') },
+  splice: { numbers: [275, 76], ...onFile('sequential write', 2) },
+  copy_file_range: { numbers: [326, 285], ...onFile('sequential write', 2) },
   pwrite64: { numbers: [18, 68], ...onFile('write') },
   pwritev: { numbers: [296, 70], ...onFile('write') },
   pwritev2: { numbers: [328, 287], ...onFile('write') },
@@ -173,7 +175,11 @@ function describePath(
   return [{ action, path: resolvePath(name, { from, followsLink }) }];
 }
 
-function describeDescriptor(call: HeldCall, action: Action | 'next', descriptor: number): FileChange[] {
+function describeDescriptor(
+  call: HeldCall,
+  action: Action | 'sequential write',
+  descriptor: number,
+): FileChange[] {
   if (descriptor <= STDERR_DESCRIPTOR) return [];
   const link = `/proc/${call.thread}/fd/${descriptor}`;
   // Most writes go to sockets and pipes, whose links are not paths.
@@ -181,10 +187,11 @@ function describeDescriptor(call: HeldCall, action: Action | 'next', descriptor:
   if (!file.startsWith('/')) return [];
   const { nlink, size } = statSync(link);
   if (nlink === 0) return [];
-  if (action !== 'next') return [{ action, path: file }];
+  if (action !== 'sequential write') return [{ action, path: file }];
   const [, position, octalFlags] =
     /pos:\s*(\d+)\s+flags:\s*(\d+)/.exec(tryReadFile(link.replace('/fd/', '/fdinfo/'))) ?? [];
   const flags = Number.parseInt(octalFlags, 8);
   if ((flags & O_APPEND) !== 0) return [{ action: 'append', path: file }];
-  return [{ action: (flags & O_WRONLY) !== 0 && Number(position) === size ? 'extend' : 'write', path: file }];
+  const extendsOutput = (flags & O_WRONLY) !== 0 && Number(position) === size;
+  return [{ action: extendsOutput ? 'extend' : 'write', path: file }];
 }

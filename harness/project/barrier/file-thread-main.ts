@@ -6,8 +6,9 @@ import type { FileThreadData, ForwardedCall } from './file-thread.ts';
 import { HeldCall, receiveNotification } from './seccomp.ts';
 
 const { directory, isReady, listener: cell, supervisor } = workerData as FileThreadData;
-// Node would do this only in an ordinary exit.
+// Node writes the cache only in an ordinary exit, which this process never has.
 flushCompileCache();
+// The main thread waits for this signal, and then installs the filter and stores its descriptor.
 Atomics.store(isReady, 0, 1);
 Atomics.notify(isReady, 0);
 Atomics.wait(cell, 0, 0);

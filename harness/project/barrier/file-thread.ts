@@ -9,7 +9,7 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { HELD_FILE_CALLS } from './file-calls.ts';
 import { installFilter } from './seccomp.ts';
 
-/** Only ends a hang. */
+/** Generous, because it only guards against a hang. */
 const START_MS_MAX = 60_000;
 
 export interface FileThreadData {

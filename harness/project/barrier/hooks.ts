@@ -1,6 +1,6 @@
 /**
- * The barrier for a target's *hooks*: `setup`, `requests`, the client and its other functions. They run in splitbrain's
- * own process, which Linux cannot release from a filter again. So this file checks what a hook writes to a socket, and
+ * The barrier for a target's hooks: `setup`, `requests`, the client and its other functions. They run in splitbrain's
+ * own process, from which a seccomp filter cannot be removed. So this file checks what a hook writes to a socket, and
  * starts the programs of a hook behind the barrier. The asynchronous context tells a hook's calls from the harness's.
  *
  * Writes are checked, and not connections, because a module may have connected while the target was loaded.
@@ -89,7 +89,7 @@ function checkWrite(socket: Socket, data: unknown): Error | undefined {
   const { remoteAddress, remotePort } = socket;
   const peer =
     remoteAddress === undefined ? undefined : { host: remoteAddress, endpoint: String(remotePort) };
-  // A pipe to a child or to the terminal has neither.
+  // A pipe to a child or to the terminal has neither a destination nor a peer.
   const to = destinations.get(socket) ?? peer;
   const server = to && formatDestination(peer ?? to);
   const earlier = errorsByServer.get(server ?? '');
@@ -162,13 +162,10 @@ function guardBlockingChildren(): void {
     wrapMethod(childProcess, name, (_, args, run) => {
       const guard = findGuard();
       if (guard === undefined) return run();
-      const hasList = name !== 'execSync' && (Array.isArray(args[1]) || !args[1]);
-      const words = [args[0], ...((hasList && (args[1] as unknown[] | undefined)) || [])].map(String);
-      const { shell, ...options } = { ...(args[hasList ? 2 : 1] as ChildOptions | undefined) };
-      const [command, ...rest] =
-        name === 'execSync' || shell
-          ? [typeof shell === 'string' ? shell : SHELL, '-c', words.join(' ')]
-          : words;
+      const { words, shell, options } = readBlockingCall(name, args);
+      const usesShell = name === 'execSync' || Boolean(shell);
+      const shellFile = typeof shell === 'string' ? shell : SHELL;
+      const [command, ...rest] = usesShell ? [shellFile, '-c', words.join(' ')] : words;
       const { env = process.env, stdio } = options;
       if (isMissing(command, env)) return run();
       const start = guard.enclose({ command, args: rest, env }, listDescriptors(stdio));
@@ -179,14 +176,25 @@ function guardBlockingChildren(): void {
       try {
         return run();
       } catch (error) {
-        // The error of a failed command quotes it.
+        // The error quotes the command. The hook should see its own command there, and not the enclosed one.
         if (error instanceof Error) error.message = error.message.replace(line, () => words.join(' '));
         throw error;
       }
     });
 }
 
-/** Node then gives the hook its usual error. */
+/** `execSync` takes a command and options. The other functions may also take a list of arguments between the two. */
+function readBlockingCall(
+  name: string,
+  args: readonly unknown[],
+): { words: string[]; shell: ChildOptions['shell']; options: ChildOptions } {
+  const hasList = name !== 'execSync' && (Array.isArray(args[1]) || !args[1]);
+  const list: unknown[] = hasList && Array.isArray(args[1]) ? args[1] : [];
+  const { shell, ...options } = { ...(args[hasList ? 2 : 1] as ChildOptions | undefined) };
+  return { words: [args[0], ...list].map(String), shell, options };
+}
+
+/** A missing program is not enclosed, so that the hook gets Node's usual ENOENT. */
 function isMissing(command: string, { PATH }: NodeJS.ProcessEnv): boolean {
   return !command.includes('/') && findOnPath(command, PATH) === undefined;
 }

@@ -8,24 +8,17 @@ import koffi from 'koffi';
 type Call = (...args: (number | Buffer)[]) => number;
 
 /** The numbers that differ between processors. `arch` is how a seccomp filter tells them apart. */
+// prettier-ignore
 const PROCESSORS = {
   x64: {
     arch: 0xc0_00_00_3e,
-    ...{ connect: 42, sendto: 44, sendmsg: 46, listen: 50, getpeername: 52, sendmmsg: 307, seccomp: 317 },
+    connect: 42, sendto: 44, sendmsg: 46, listen: 50, getpeername: 52, sendmmsg: 307, seccomp: 317,
     /** `socketcall` and `socket` of 32-bit programs. */
     legacySocketCalls: [102, 359],
   },
   arm64: {
     arch: 0xc0_00_00_b7,
-    ...{
-      connect: 203,
-      sendto: 206,
-      sendmsg: 211,
-      listen: 201,
-      getpeername: 205,
-      sendmmsg: 269,
-      seccomp: 277,
-    },
+    connect: 203, sendto: 206, sendmsg: 211, listen: 201, getpeername: 205, sendmmsg: 269, seccomp: 277,
     legacySocketCalls: [281],
   },
 };

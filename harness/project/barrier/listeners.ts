@@ -41,10 +41,12 @@ export class Listeners {
     const listener = this.#byEndpoint.get(locate(to, thread));
     if (listener?.hosts.includes(to.host) !== true) return false;
     const name = basename(listener.program);
-    // A relay could not pass on the descriptors that the processes of one program send each other, or Podman's conmon.
-    const isChannel = to.host === '' && (listener.program === findProgram(thread) || name === 'conmon');
-    if (!isChannel && !/^node(?:js)?\b/.test(name)) return false;
-    // A script may have listened only to find a free port for a database.
+    // The processes of one program, and Podman's conmon, pass descriptors over Unix sockets, which a relay cannot do.
+    const mayPassDescriptors =
+      to.host === '' && (listener.program === findProgram(thread) || name === 'conmon');
+    const isNode = /^node(?:js)?\b/.test(name);
+    if (!mayPassDescriptors && !isNode) return false;
+    // The socket must still be listening. A script may have listened only to find a free port for a database.
     const isSame = (socket: RawSocket): boolean => socket.inode === listener.inode && socket.isListening;
     return attempt(() => inspectSocket(listener.pid, listener.descriptor, isSame)) === true;
   }

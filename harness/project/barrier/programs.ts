@@ -20,7 +20,7 @@ export async function identifyPort(to: Destination): Promise<Database | undefine
 
 async function listensAt(kind: Database, to: Destination): Promise<boolean> {
   const addresses = Object.values(networkInterfaces()).flat();
-  if (!isLocal(to) && !addresses.some((own) => own?.address === to.host)) return false;
+  if (!isLocal(to) && !addresses.some((local) => local?.address === to.host)) return false;
   const pids = readdirSync('/proc')
     .map(Number)
     .filter((pid) => pid > 0 && identifyProgram(pid) === kind);

@@ -36,7 +36,7 @@ export class Relay {
   readonly #plan: RelayPlan;
   readonly #client: Socket;
   readonly #inOrder = oneAtATime();
-  readonly #first: Record<Side, Buffer> = { client: Buffer.alloc(0), server: Buffer.alloc(0) };
+  readonly #firstBytes: Record<Side, Buffer> = { client: Buffer.alloc(0), server: Buffer.alloc(0) };
   #server: Socket | undefined;
   #isRedirected = false;
 
@@ -47,15 +47,15 @@ export class Relay {
 
   /** @param server undefined if the address is not dialled, unless the client turns out to speak HTTP */
   start(server: Socket | undefined): void {
-    this.#follow('client', this.#client);
+    this.#forward('client', this.#client);
     if (server !== undefined) this.#useServer(server);
     const { expected } = this.#plan;
     if (expected === undefined || REDIRECTIONS[expected].greetsFirst !== true) return;
-    const greet = (): void => {
+    const redirectIfSilent = (): void => {
       if (this.#server === undefined && this.#client.readable)
         this.#redirect({ kind: expected, isSupported: true });
     };
-    setTimeout(() => this.#enqueue(greet), SILENCE_MS);
+    setTimeout(() => this.#enqueue(redirectIfSilent), SILENCE_MS);
   }
 
   #useServer(server: Socket): void {
@@ -64,14 +64,15 @@ export class Relay {
       .on('error', () => undefined)
       .destroy();
     this.#server = server;
-    this.#follow('server', server);
+    this.#forward('server', server);
   }
 
   /** Reading pauses until a chunk has been passed on, which also limits the memory. */
-  #follow(side: Side, socket: Socket): void {
+  #forward(side: Side, socket: Socket): void {
     const findOther = (): Socket | undefined => (side === 'client' ? this.#server : this.#client);
+    // A redirection replaces the server, and the pending steps of the old server's socket are then dropped.
     const afterEarlier = (step: () => unknown): void =>
-      this.#enqueue(() => (socket === this.#client || socket === this.#server) && step());
+      this.#enqueue(() => (socket === this.#client || socket === this.#server ? step() : undefined));
     socket.on('data', (chunk: Buffer) => {
       socket.pause();
       afterEarlier(async () => {
@@ -95,11 +96,11 @@ export class Relay {
 
   /** Returns whether the chunk is to be passed on. A part of a handshake is, because it is too short to do harm. */
   async #inspect(side: Side, chunk: Buffer): Promise<boolean> {
-    const earlier = this.#first[side];
+    const earlier = this.#firstBytes[side];
     if (this.#isRedirected || earlier.length >= HANDSHAKE_BYTES_MAX) return true;
     const bytes = Buffer.concat([earlier, chunk]);
-    const isFirstOfAll = this.#first.client.length + this.#first.server.length === 0;
-    this.#first[side] = bytes;
+    const isFirstOfAll = this.#firstBytes.client.length + this.#firstBytes.server.length === 0;
+    this.#firstBytes[side] = bytes;
     const handshake =
       recognizeHandshake(side, bytes) ??
       (isFirstOfAll && side === 'client' ? await this.#identifyServer(bytes) : undefined);
@@ -107,7 +108,8 @@ export class Relay {
       if (this.#server === undefined) this.#useServer(this.#plan.dial());
       return true;
     }
-    const wasGreeted = side === 'client' && this.#first.server.length > 0;
+    // A client that has seen the other server's greeting cannot be moved to splitbrain's server.
+    const wasGreeted = side === 'client' && this.#firstBytes.server.length > 0;
     this.#redirect({ ...handshake, isSupported: handshake.isSupported && !wasGreeted });
     return false;
   }
@@ -141,7 +143,7 @@ export class Relay {
     onRedirect(port);
     const server = connect({ host: '127.0.0.1', port, ...SOCKET_OPTIONS });
     this.#useServer(server);
-    server.write(this.#first.client);
+    server.write(this.#firstBytes.client);
   }
 }
 

@@ -51,6 +51,7 @@ const when = (test: number, operand: number, ...block: Instruction[]): Instructi
 ];
 
 function holdFileCall({ number, anyBits = [], descriptor }: HeldFileCall): Instruction[] {
+  // If the test holds, the jump skips the ALLOW, and the next requirement follows.
   const requireArgument = (position: number, test: number, operand: number): Instruction[] => [
     load(FIELD.arguments + position * BYTES.argument),
     [test, operand, 1, 0],

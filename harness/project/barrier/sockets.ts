@@ -28,8 +28,9 @@ export function parseAddress(address: Buffer): Destination | undefined {
     const path = address.toString('utf8', PATH_OFFSET);
     return { host: '', endpoint: path.startsWith('\0') ? path : path.split('\0')[0] };
   }
-  const host = family === FAMILY.ipv4 ? readIpv4(address) : family === FAMILY.ipv6 && readIpv6(address);
-  return host ? { host, endpoint: String(address.readUInt16BE(PORT_OFFSET)) } : undefined;
+  if (family !== FAMILY.ipv4 && family !== FAMILY.ipv6) return undefined;
+  const host = family === FAMILY.ipv4 ? readIpv4(address) : readIpv6(address);
+  return host === undefined ? undefined : { host, endpoint: String(address.readUInt16BE(PORT_OFFSET)) };
 }
 
 function readIpv4(address: Buffer): string | undefined {

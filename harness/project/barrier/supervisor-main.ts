@@ -24,7 +24,7 @@ const report: Report = (name, entry) => {
   appendFileSync(locateReports(settings.directory, name), `${JSON.stringify(entry)}\n`);
 };
 const supervisor = new Supervisor(settings, report);
-// Node would do this only in an ordinary exit.
+// Node writes the cache only in an ordinary exit, which this process never has.
 flushCompileCache();
 
 assert(parentPort !== null);

@@ -41,7 +41,9 @@ const { EACCES, EBADF, ECONNREFUSED, EINPROGRESS, ENOTSOCK } = constants.errno;
 
 /** A connection that passes a relay. */
 interface Diversion {
+  /** The address that the caller has asked for. */
   readonly original: Buffer;
+  /** The relay's address, to which the caller's socket is really connected. */
   readonly entrance: Buffer;
   /** Call if the caller will not arrive. */
   readonly giveUp: () => void;
@@ -70,12 +72,15 @@ export class Supervisor {
   }
 
   async handle(call: HeldCall): Promise<void> {
-    if (call.name === 'connect')
+    if (call.name === 'connect') {
       call.respond(await this.#connect(call).catch((error: unknown) => refuseUnchecked(call, error)));
-    else if (call.name === 'getpeername') call.respond(attempt(() => this.#tellPeer(call)) ?? 'proceed');
-    else {
-      // A server that is not noted only gets a relay.
-      attempt(() => this.#sharesNetwork(call) && this.#listeners.add(call));
+    } else if (call.name === 'getpeername') {
+      call.respond(attempt(() => this.#reportOriginalPeer(call)) ?? 'proceed');
+    } else {
+      // If the listener cannot be recorded, connections to it pass a relay, which is safe.
+      attempt(() => {
+        if (this.#sharesNetwork(call)) this.#listeners.add(call);
+      });
       call.respond('proceed');
     }
   }
@@ -84,7 +89,7 @@ export class Supervisor {
     return readlinkSync(`/proc/${thread}/ns/net`) === this.#network;
   }
 
-  #tellPeer(call: HeldCall): Outcome {
+  #reportOriginalPeer(call: HeldCall): Outcome {
     if (!this.isRelaying) return 'proceed';
     // Programs also ask for the peer to learn whether the connection is made.
     const diversion = inspectSocket(call.thread, call.descriptor, (socket) =>
@@ -139,7 +144,8 @@ export class Supervisor {
     // A paused socket keeps what the server sends, and its end, until the relay reads it.
     const dial = (): Socket => dialFor(thread, to).pause();
     // The user's own database is not even dialled, and need not be running.
-    const server = expected !== undefined && routes.servers[expected] !== undefined ? undefined : dial();
+    const willRedirect = expected !== undefined && routes.servers[expected] !== undefined;
+    const server = willRedirect ? undefined : dial();
     if (server !== undefined) await awaitConnection(server, socket.isBlocking || to.host === '');
     try {
       const entrance = this.#openEntrance(inode, original, server, { to, expected, dial });
@@ -185,7 +191,8 @@ export class Supervisor {
       relay.start(server);
     });
     server?.once('error', giveUp);
-    // The caller's kernel repeats its request, until the entrance accepts it or is closed.
+    // Until the server has accepted, the entrance drops packets. The caller's kernel then repeats its SYN, so the
+    // caller does not see a connection that the server may still refuse.
     if (server?.connecting === true) {
       listening.setDropping(true);
       server.once('connect', () => listening.setDropping(false));

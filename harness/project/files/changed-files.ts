@@ -26,6 +26,7 @@ export function findChangedPath({ rules, sinceMs, guarded }: Search): string | u
     basename(folder) !== '.git' && folder !== rules.store && isProtected(folder, rules);
   const folders = [rules.project].filter((folder) => isProtected(folder, rules));
   let entryCount = 0;
+  // The loop also visits the subfolders that it appends.
   for (const folder of folders) {
     const entries = attempt(() => readdirSync(folder, { withFileTypes: true })) ?? [];
     const paths = entries.map(({ name }) => join(folder, name));

@@ -23,13 +23,13 @@ const STDERR_DESCRIPTOR = 2;
 /** The descriptors that this thread has opened for writing. A later file with the same number replaces the entry. */
 const openFiles = new Map<number, { readonly path: string; readonly flags: number }>();
 
-/** `at` follows a symbolic link at the end of the path, and `entry` means the link itself. */
-const at = (action: Action, file: unknown): FileChange[] => describe(action, file, true);
-const entry = (action: Action, file: unknown): FileChange[] => describe(action, file, false);
-const touch: ListChanges = ([file]) => at('touch', file);
+/** `target` follows a symbolic link at the end of the path, and `entry` means the link itself. */
+const target = (action: Action, file: unknown): FileChange[] => describeChange(action, file, true);
+const entry = (action: Action, file: unknown): FileChange[] => describeChange(action, file, false);
+const touch: ListChanges = ([file]) => target('touch', file);
 const touchLink: ListChanges = ([file]) => entry('touch', file);
 const remove: ListChanges = ([path]) => entry('remove', path);
-const truncate: ListChanges = ([file]) => at(isDescriptor(file) ? 'write' : 'replace', file);
+const truncate: ListChanges = ([file]) => target(isDescriptor(file) ? 'write' : 'replace', file);
 
 const CHANGES: Record<string, ListChanges> = {
   open: ([path, flags]) => listOpenChanges(path, parseFlags(flags)),
@@ -37,7 +37,7 @@ const CHANGES: Record<string, ListChanges> = {
   appendFile: ([file, , options]) => listFileWrites(file, options, 'a'),
   write: ([file, data, ...rest]) => listWrites(file, findPosition(data, rest)),
   writev: ([file, , position]) => listWrites(file, position),
-  copyFile: ([, to]) => at('replace', to),
+  copyFile: ([, to]) => target('replace', to),
   cp: ([from, to]) => listCopyChanges(toPath(from), toPath(to)),
   rename: ([from, to]) => [...entry('move', from), ...entry('move', to)],
   link: ([from, to]) => [...entry('touch', from), ...entry('create', to)],
@@ -55,14 +55,14 @@ export function guardFs(check: CheckChanges, onOpen: (path: string) => void): vo
       const ruling = check(() => listChanges(args));
       return ruling === 'allow' ? call(args) : endCall(form, args, ruling);
     });
-  const noteOpen = (descriptor: number, [file, givenFlags]: readonly unknown[]): void => {
+  const recordOpen = (descriptor: number, [file, givenFlags]: readonly unknown[]): void => {
     const flags = parseFlags(givenFlags);
     if ((flags & (O_WRONLY | O_RDWR)) === 0) return;
     const path = resolvePath(toPath(file));
     openFiles.set(descriptor, { path, flags });
     onOpen(path);
   };
-  watchOpens(noteOpen, (handle) => {
+  watchOpens(recordOpen, (handle) => {
     // A handle's methods do not call the functions of `fs`, and Node does not export their class.
     for (const [name, listChanges] of Object.entries(CHANGES))
       guard(handle, name, 'promise', (args) => listChanges([handle.fd, ...args]));
@@ -140,7 +140,7 @@ export function toPath(file: unknown): string {
   return 'href' in Object(file) ? fileURLToPath(file as URL) : Buffer.from(file as Uint8Array).toString();
 }
 
-function describe(action: Action, file: unknown, followsLink: boolean): FileChange[] {
+function describeChange(action: Action, file: unknown, followsLink: boolean): FileChange[] {
   if (!isDescriptor(file)) return [{ action, path: resolvePath(toPath(file), { followsLink }) }];
   const descriptor = toDescriptor(file);
   if (descriptor <= STDERR_DESCRIPTOR) return [];
@@ -153,14 +153,17 @@ function describe(action: Action, file: unknown, followsLink: boolean): FileChan
 /** Takes a bit mask, or a string such as `r+` or `wx`. */
 function parseFlags(flags: unknown): number {
   if (typeof flags !== 'string') return typeof flags === 'number' ? flags : 0;
-  const start = flags.includes('w') ? O_CREAT | O_TRUNC : flags.includes('a') ? O_CREAT | O_APPEND : 0;
-  const access = flags.includes('+') ? O_RDWR : start === 0 ? 0 : O_WRONLY;
-  return start | access | (flags.includes('x') ? O_EXCL : 0);
+  let bits = flags.includes('x') ? O_EXCL : 0;
+  if (flags.includes('w')) bits |= O_CREAT | O_TRUNC;
+  else if (flags.includes('a')) bits |= O_CREAT | O_APPEND;
+  if (flags.includes('+')) bits |= O_RDWR;
+  else if ((bits & O_CREAT) !== 0) bits |= O_WRONLY;
+  return bits;
 }
 
 function listOpenChanges(path: unknown, flags: number): FileChange[] {
   const action = findOpenAction(flags);
-  return action === undefined ? [] : at(action, path);
+  return action === undefined ? [] : target(action, path);
 }
 
 function listFileWrites(file: unknown, options: unknown, usualFlag: string): FileChange[] {
@@ -168,7 +171,7 @@ function listFileWrites(file: unknown, options: unknown, usualFlag: string): Fil
   const { flag = usualFlag } = Object(options) as { flag?: unknown };
   const flags = parseFlags(flag);
   const keepsContent = (flags & (O_APPEND | O_EXCL)) !== 0;
-  return keepsContent ? listOpenChanges(file, flags) : at('replace', file);
+  return keepsContent ? listOpenChanges(file, flags) : target('replace', file);
 }
 
 /** `write` takes a string and a position, or a buffer and either options or an offset, a length and a position. */
@@ -178,17 +181,17 @@ function findPosition(data: unknown, [first, , third]: readonly unknown[]): unkn
 }
 
 function listWrites(file: unknown, position: unknown): FileChange[] {
-  // Another thread may have opened the file. A log is the likely reason, and any other file is protected anyway.
+  // If another thread has opened the file, assume an append. Only logs may be appended to, so other files stay safe.
   const flags = openFiles.get(toDescriptor(file))?.flags ?? O_APPEND;
-  if ((flags & O_APPEND) !== 0) return at('append', file);
+  if ((flags & O_APPEND) !== 0) return target('append', file);
   const hasPosition = typeof position === 'bigint' || (typeof position === 'number' && position >= 0);
   const isOutput = (flags & O_WRONLY) !== 0 && (flags & (O_TRUNC | O_EXCL)) !== 0;
-  return at(isOutput && !hasPosition ? 'extend' : 'write', file);
+  return target(isOutput && !hasPosition ? 'extend' : 'write', file);
 }
 
 /** Each file counts, because the folder that it goes to may hold links. */
 function listCopyChanges(from: string, to: string): FileChange[] {
   const names = attempt(() => readdirSync(from));
-  if (names === undefined) return at('replace', to);
+  if (names === undefined) return target('replace', to);
   return names.flatMap((name) => listCopyChanges(`${from}/${name}`, `${to}/${name}`));
 }

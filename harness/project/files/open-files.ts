@@ -4,7 +4,7 @@ import { constants, existsSync, lstatSync, readdirSync, readlinkSync, statSync }
 import { attempt } from '../../base/attempt.ts';
 
 const STDERR_DESCRIPTOR = 2;
-/** Only ends a hang. */
+/** Generous, because it only guards against a hang. */
 const LSOF_MS_MAX = 30_000;
 
 export interface OpenFile {

@@ -53,10 +53,11 @@ export function checkCall(
   const { rules, stops, servingPids } = phase;
   let ruling: Ruling = 'allow';
   for (const change of changes) {
-    const next = judgeChange(change, rules);
-    if (next === 'skip' && stops) ruling = 'skip';
-    if (next !== 'forbid' || (change.action === 'extend' && servingPids?.includes(findPid()) === false))
-      continue;
+    const changeRuling = judgeChange(change, rules);
+    if (changeRuling === 'skip' && stops) ruling = 'skip';
+    if (changeRuling !== 'forbid') continue;
+    const isReporterOutput = change.action === 'extend' && servingPids?.includes(findPid()) === false;
+    if (isReporterOutput) continue;
     const report: WriteReport = { path: toDatabasePath(change.path), isStopped: stops, routes };
     addLine(directory, 'writes', report);
     return stops ? 'forbid' : 'allow';

@@ -1,9 +1,9 @@
 /**
  * Decides which changes of files a copy may make (README.md). The barrier and the preloaded script both ask here.
  *
- * Nothing in a write tells a log from data, so the name decides, and a doubt protects the file. A new file counts as
- * a change too: it would stay behind, and another program may act on it, as on a mail in an outbox. A new folder
- * does not count, because it is empty, and loggers make theirs at any time.
+ * A write does not show whether it goes to a log or to data, so the file's name decides, and an unclear name is
+ * protected. Creating a file counts as a change, because the file would stay behind, and another program may act on it,
+ * as on a mail in an outbox. Creating a folder does not count, because loggers create theirs at any time.
  */
 import fs from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
@@ -36,7 +36,7 @@ export interface FileRules {
   readonly project: string;
   /** The folder of splitbrain's runs, which changes by itself. */
   readonly store?: string;
-  /** They stay protected inside a temporary folder. */
+  /** The user's folders, such as the project and the home directory. They are protected even inside `temporary`. */
   readonly own: readonly string[];
   readonly temporary: readonly string[];
   /** Files and folders that copies may change, wherever they lie. */
@@ -105,10 +105,10 @@ export function createFileRules(
  */
 export function resolvePath(path: string, { from = '.', followsLink = true, depth = 0 } = {}): string {
   const whole = isAbsolute(path) ? path : from + sep + path;
-  const [folder, name] = [dirname(whole), basename(whole)];
+  const folder = dirname(whole);
   const real = followsLink ? attempt(() => realpathSync(whole)) : undefined;
   if (real !== undefined || folder === whole) return real ?? whole;
-  const entry = join(resolvePath(folder, { depth }), name);
+  const entry = join(resolvePath(folder, { depth }), basename(whole));
   // A write through a link whose target is missing creates that target.
   const target = followsLink && depth < LINKS_MAX ? attempt(() => readlinkSync(entry)) : undefined;
   return target === undefined ? entry : resolvePath(target, { from: dirname(entry), depth: depth + 1 });
@@ -131,8 +131,7 @@ export function judgeChange(change: FileChange, rules: FileRules): Ruling {
   if (ruling !== undefined) return ruling;
   if (!isLog(path)) return 'forbid';
   const grows = action === 'create' || action === 'append' || action === 'extend';
-  if (!grows && (DATA_NAME.test(path) || attempt(() => lstatSync(path).isDirectory()) === true))
-    return 'forbid';
+  if (!grows && !isRotatable(path)) return 'forbid';
   // A logger that rotates its files also removes the oldest, and may throw if it cannot.
   if (action === 'remove') return 'skip';
   const overwrites = action === 'write' || (action === 'replace' && hasContent(path));
@@ -140,12 +139,13 @@ export function judgeChange(change: FileChange, rules: FileRules): Ruling {
 }
 
 export function isProtected(path: string, { own, temporary, allowed }: FileRules): boolean {
-  const measure = (folders: readonly string[], inner: string): number =>
+  // Of the folders that contain a path, the innermost has the longest name.
+  const innermostLength = (folders: readonly string[], inner: string): number =>
     Math.max(0, ...folders.filter((folder) => isAtOrBelow(inner, folder)).map(({ length }) => length));
   if (allowed.some((entry) => isAtOrBelow(path, entry) || toDatabasePath(path) === entry)) return false;
-  const ownLength = measure(own, path);
+  const ownLength = innermostLength(own, path);
   // The temporary folder itself is not temporary, and may hold the project.
-  if (measure([...temporary, ...SYSTEM_FOLDERS], dirname(path)) > ownLength) return false;
+  if (innermostLength([...temporary, ...SYSTEM_FOLDERS], dirname(path)) > ownLength) return false;
   // The project itself may lie below a folder such as `.cache`.
   return !belongsToTool(path, ownLength);
 }
@@ -185,6 +185,10 @@ function judgeSqlite({ action, path }: FileChange): Ruling | undefined {
   if (action === 'remove') return hasContent(`${database}-wal`) ? 'skip' : 'allow';
   const writesIndex = action === 'write' && path.endsWith('-shm');
   return action === 'create' || action === 'touch' || writesIndex ? 'allow' : 'forbid';
+}
+
+function isRotatable(path: string): boolean {
+  return !DATA_NAME.test(path) && attempt(() => lstatSync(path).isDirectory()) !== true;
 }
 
 function isLog(path: string): boolean {

@@ -22,7 +22,7 @@ export function guardFiles(
 ): void {
   // The guard's own reports go through the patched functions too.
   let isChecking = false;
-  const alone = <T>(work: () => T): T => {
+  const withoutChecks = <T>(work: () => T): T => {
     isChecking = true;
     try {
       return work();
@@ -32,7 +32,7 @@ export function guardFiles(
   };
   const check: CheckChanges = (listChanges) => {
     if (isChecking) return 'allow';
-    return alone(() => {
+    return withoutChecks(() => {
       const copy = findCopy();
       const phase = copy === undefined ? readPhase(directory) : { rules: copy.rules, stops: true };
       if (phase === undefined) return 'allow';
@@ -45,7 +45,7 @@ export function guardFiles(
   const noteGuarded = (path: string): void => {
     if (isChecking || guardedPaths.has(path)) return;
     guardedPaths.add(path);
-    alone(() => addLine(directory, 'guarded', path));
+    withoutChecks(() => addLine(directory, 'guarded', path));
   };
   guardFs(check, noteGuarded);
   guardSqlite(check, noteGuarded);

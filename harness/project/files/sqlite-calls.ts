@@ -3,7 +3,7 @@
  * statement is judged by its text before it runs. The patches lie at the native modules, below all wrappers and ORMs.
  */
 import { attempt } from '../../base/attempt.ts';
-import { type CheckChanges, endCall, patch, toPath } from './fs-calls.ts';
+import { type CheckChanges, createStopError, endCall, patch, toPath } from './fs-calls.ts';
 import { type Action, resolvePath } from './rules.ts';
 
 const COMMENT_OR_QUOTE = /--.*|\/\*[^]*?\*\/|'[^']*'|"[^"]*"|`[^`]*`/g;
@@ -15,11 +15,16 @@ const HARMLESS_STATEMENTS = [
   /^CREATE\s+(?:TEMP|(?:\w+\s+){1,2}IF\s+NOT\s+EXISTS\b)/i,
 ];
 const RUNNING_METHODS = ['run', 'get', 'all', 'each', 'iterate'];
+/** The counterparts of `RUNNING_METHODS` in libsql. */
 const LIBSQL_RUNNING_FUNCTIONS = ['statementRun', 'statementGet', 'statementRowsSync', 'statementRowsAsync'];
 
 export function mayWrite(sql: string): boolean {
   const statements = sql.replaceAll(COMMENT_OR_QUOTE, ' ').split(';');
   return !statements.every((text) => HARMLESS_STATEMENTS.some((pattern) => pattern.test(text.trim())));
+}
+
+function fileIfWriting(sql: unknown, file: string | undefined): string | undefined {
+  return mayWrite(String(sql)) ? file : undefined;
 }
 
 /** @param onOpen gets the file of each connection */
@@ -85,7 +90,7 @@ class Drivers {
       const database = this.#open(location, create);
       const file = this.#files.get(database);
       if (file === undefined) return database;
-      this.#guardMethods(database, ['exec'], ([sql]) => mayWrite(String(sql)) && file);
+      this.#guardMethods(database, ['exec'], ([sql]) => fileIfWriting(sql, file));
       this.#guardMethods(database, ['applyChangeset'], () => file);
       patch(database, 'prepare', (prepare, args) => {
         const statement = prepare(args) as object;
@@ -94,7 +99,7 @@ class Drivers {
       });
       patch(database, 'createTagStore', (createStore, args) => {
         const store = createStore(args) as object;
-        this.#guardMethods(store, RUNNING_METHODS, ([parts]) => mayWrite(String(parts)) && file);
+        this.#guardMethods(store, RUNNING_METHODS, ([parts]) => fileIfWriting(parts, file));
         return store;
       });
       return database;
@@ -105,7 +110,7 @@ class Drivers {
     patchConstructor(exports, 'Database', (create, [location]) => {
       const database = this.#open(location, create);
       const file = this.#files.get(database);
-      this.#guardMethods(database, ['exec'], ([sql]) => mayWrite(String(sql)) && file, 'callback');
+      this.#guardMethods(database, ['exec'], ([sql]) => fileIfWriting(sql, file), 'callback');
       return database;
     });
     patchConstructor(exports, 'Statement', (create, [database, sql]) => {
@@ -121,7 +126,7 @@ class Drivers {
     const findFile = (owner: unknown): string | undefined => this.#files.get(owner as object);
     patch(exports, 'databaseOpen', (open, args) => this.#open(args[0], () => open(args) as object));
     const executing = ['databaseExecSync', 'databaseExecAsync'];
-    this.#guardMethods(exports, executing, ([sql], database) => mayWrite(String(sql)) && findFile(database));
+    this.#guardMethods(exports, executing, ([sql], database) => fileIfWriting(sql, findFile(database)));
     this.#guardMethods(exports, LIBSQL_RUNNING_FUNCTIONS, (_, statement) => findFile(statement));
     for (const name of ['databasePrepareSync', 'databasePrepareAsync'])
       patch(exports, name, (prepare, args, database) => {
@@ -138,7 +143,7 @@ class Drivers {
   #open(location: unknown, create: () => object): object {
     const file = locateDatabase(location);
     if (file === undefined) return create();
-    if (this.#forbids('create', () => file)) endCall('sync', [], 'forbid');
+    if (this.#forbids('create', () => file)) throw createStopError();
     const database = create();
     this.#files.set(database, file);
     this.#onOpen(file);
@@ -149,7 +154,7 @@ class Drivers {
   #guardMethods(
     owner: object,
     names: readonly string[],
-    findFile: (args: readonly unknown[], self: unknown) => string | false | undefined,
+    findFile: (args: readonly unknown[], self: unknown) => string | undefined,
     form: 'sync' | 'callback' = 'sync',
   ): void {
     for (const name of names)
@@ -160,10 +165,10 @@ class Drivers {
       });
   }
 
-  #forbids(action: Action, findFile: () => string | false | undefined): boolean {
+  #forbids(action: Action, findFile: () => string | undefined): boolean {
     const ruling = this.#check(() => {
       const path = findFile();
-      return typeof path === 'string' ? [{ action, path }] : [];
+      return path === undefined ? [] : [{ action, path }];
     });
     return ruling === 'forbid';
   }

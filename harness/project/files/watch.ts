@@ -38,12 +38,9 @@ export class FileWatch {
 
   /** @param nodes Default: all processes. */
   setPhase(name: 'reporting' | 'stopping' | 'none', nodes?: readonly string[]): void {
-    const programs = this.#processes.programs?.filter(({ node }) => nodes?.includes(node) ?? true);
-    const directories =
-      programs?.map(({ directory }) => directory) ?? (nodes ? [] : this.#processes.directories);
     const servingPids = this.#processes.listServingPids?.();
     const phase: Phase = { rules: this.rules, stops: name === 'stopping', servingPids };
-    for (const directory of directories) {
+    for (const directory of this.#listDirectories(nodes)) {
       const file = join(directory, FILE_NAMES.phase);
       if (name === 'none') rmSync(file, { force: true });
       else {
@@ -70,7 +67,7 @@ export class FileWatch {
     return () => findChangedPath({ rules: this.rules, sinceMs, guarded: this.#listGuardedFiles() });
   }
 
-  /** Returns an instance that has a process with sockets but without the preloaded script, unless the user agrees. */
+  /** Returns an instance that has a process with sockets but no preloaded script, unless the project may change. */
   async findUnguardedInstance(): Promise<string | undefined> {
     if (this.rules.allowed.includes(this.rules.project)) return undefined;
     for (const { node, directory, isInstance, listPids } of this.#processes.programs ?? []) {
@@ -95,6 +92,13 @@ export class FileWatch {
       })
       .map(({ path }) => toDatabasePath(path))
       .find((path) => !guarded.has(path));
+  }
+
+  /** Only programs that splitbrain has started belong to nodes. Without any, a list of nodes selects nothing. */
+  #listDirectories(nodes: readonly string[] | undefined): readonly string[] {
+    const { programs, directories } = this.#processes;
+    if (programs === undefined) return nodes === undefined ? directories : [];
+    return programs.filter(({ node }) => nodes?.includes(node) ?? true).map(({ directory }) => directory);
   }
 
   #listGuardedFiles(): Set<string> {

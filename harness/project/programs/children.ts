@@ -15,7 +15,7 @@ export function redirectChildren(redirect: (text: string) => string): void {
   const settings = JSON.parse(readFileSync(join(__dirname, SETTINGS_FILE), 'utf8')) as LaunchSettings;
   // Tests may replace this object.
   const parent = process.env;
-  function toVariables(given: object): Record<string, string> {
+  function prepareVariables(given: object): Record<string, string> {
     const env: Record<string, string> = {};
     // Node also passes on the properties of the prototype.
     for (const name in given) {
@@ -24,16 +24,16 @@ export function redirectChildren(redirect: (text: string) => string): void {
     }
     return { ...env, ...prepareChild(env, parent, settings) };
   }
-  function inArgument(value: unknown): unknown {
-    if (Array.isArray(value)) return value.map(inArgument);
+  function redirectArgument(value: unknown): unknown {
+    if (Array.isArray(value)) return value.map(redirectArgument);
     return typeof value === 'string' ? redirect(value) : value;
   }
 
   wrapMethod(childProcess.ChildProcess.prototype, 'spawn', (_, [options], spawn) => {
     const { args, envPairs = [] } = options as { args: unknown; envPairs?: string[] };
-    const env = toVariables(Object.fromEntries(envPairs.map((pair) => pair.split(/=(.*)/s))) as object);
+    const env = prepareVariables(Object.fromEntries(envPairs.map((pair) => pair.split(/=(.*)/s))) as object);
     const pairs = Object.entries(env).map((entry) => entry.join('='));
-    Object.assign(options as object, { args: inArgument(args), envPairs: pairs });
+    Object.assign(options as object, { args: redirectArgument(args), envPairs: pairs });
     return spawn();
   });
   for (const name of ['spawnSync', 'execSync', 'execFileSync'])
@@ -41,8 +41,8 @@ export function redirectChildren(redirect: (text: string) => string): void {
       const hasList = name !== 'execSync' && (Array.isArray(args[1]) || !args[1]);
       const at = hasList ? 2 : 1;
       const options = { ...(args[at] as { env?: object } | undefined) };
-      args.splice(0, args.length, ...args.map(inArgument));
-      args[at] = { ...options, env: toVariables(options.env ?? process.env) };
+      args.splice(0, args.length, ...args.map(redirectArgument));
+      args[at] = { ...options, env: prepareVariables(options.env ?? process.env) };
       return run();
     });
   // A thread with its own `env` or `execArgv` reads NODE_OPTIONS again.
@@ -51,7 +51,7 @@ export function redirectChildren(redirect: (text: string) => string): void {
       const env = options?.env ?? process.env;
       const isInherited = env === parent || typeof env !== 'object';
       if (isInherited) Object.assign(parent, prepareChild(parent, parent, settings));
-      const changed = isInherited ? options : { ...options, env: toVariables(env) };
+      const changed = isInherited ? options : { ...options, env: prepareVariables(env) };
       return Reflect.construct(Worker, [file, changed], newTarget) as object;
     },
   });

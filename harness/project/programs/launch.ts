@@ -11,15 +11,15 @@ import type { Routes } from '../routes.ts';
 
 /** Has the `LaunchSettings`. It lies beside the preloaded script and the directory of the wrappers. */
 export const SETTINGS_FILE = '.splitbrain-launch.json';
-/** In the directory of the wrappers. It also has those of programs that are on no PATH so far. */
+/** The subdirectory with all wrappers. A wrapper is linked into the parent directory once its program is found. */
 export const ALL_WRAPPERS = '.all';
 /** Where programs are found without PATH. */
 const DEFAULT_PATH = '/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin';
 
 export interface LaunchSettings {
-  /** The directory. */
+  /** The directory of the wrappers. */
   readonly wrappers: string;
-  /** Of Node. */
+  /** The option in NODE_OPTIONS that preloads splitbrain's script. */
   readonly option: string;
   readonly routes: Routes;
 }
@@ -35,7 +35,7 @@ export function linkWrappers(wrappers: string, path: string): void {
 /** The directories for which this process has linked the wrappers. */
 const searched = new Set<string>();
 
-/** Returns the variables to set on top of the child's. By splitbrain's own, processes know their ancestors. */
+/** Returns the variables to add to the child's. They include each `SPLITBRAIN_` variable that the child lacks. */
 export function prepareChild(
   child: Call['env'],
   parent: Call['env'],
@@ -56,7 +56,7 @@ export function prepareChild(
   };
 }
 
-/** `env -i node reset.js` would lose both. */
+/** Adds those variables to a call of `env`, which could remove them, as in `env -i node reset.js`. */
 export function rewriteEnv({ args, env }: Call, settings: LaunchSettings): Call {
   let child = { ...env };
   for (let at = 0; at < args.length; at++) {
@@ -66,8 +66,11 @@ export function rewriteEnv({ args, env }: Call, settings: LaunchSettings): Call 
     if (/^(?:-$|-i|--ignore-env)/.test(word)) child = {};
     // The command is inside this option's value.
     if (/^(?:-[iv]*S|--split)/.test(word)) break;
-    if (removal) child[removal[1] || args[++at]] = undefined;
-    else if (assignment) child[assignment[1]] = assignment[2];
+    if (removal) {
+      // The name is attached to the option, or is the next word.
+      const name = removal[1] || args[++at];
+      child[name] = undefined;
+    } else if (assignment) child[assignment[1]] = assignment[2];
     else if (/^(?:-i?[aCP]|--chdir|--argv0)$/.test(word)) at++;
     else if (!word.startsWith('-')) {
       const added = Object.entries(prepareChild(child, env, settings)).map((entry) => entry.join('='));
