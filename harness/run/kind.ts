@@ -101,18 +101,14 @@ const PROGRAM: Kind = {
   routing: {},
 };
 
-/**
- * A final read may have to fetch all that the run has written, from a system that has just recovered. So it needs more
- * time than an ordinary operation. A higher value would make a run wait longer for a node that never responds.
- */
-const EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN = 10_000;
-
 const EXTERNAL: TargetTraits = {
   isSlowToSimulate: true,
   variesDataWithinRun: true,
   batchesHistory: true,
   showsStartProgress: true,
-  finalReadTimeoutMsMin: EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN,
+  // A final read may have to fetch all that the run has written, from a system that has just recovered. A higher value
+  // would make a run wait longer for a node that never responds.
+  finalReadTimeoutMsMin: 10_000,
   baseCommitCaveat:
     'the external system may have run the current build on the base commit too; set baseSetup to rebuild it',
   refusedFlags: {

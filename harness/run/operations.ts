@@ -9,6 +9,7 @@ import type { Generator } from '../generator/generator.ts';
 import { isGenerator, validate } from '../generator/validate.ts';
 import { type History, isClient } from '../history/operation.ts';
 import { atFunction, describeValue, describeThrown } from '../base/mistake.ts';
+import { defined } from '../base/json.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Workload, WorkloadOptions } from './target/workload.ts';
 import { nothing } from '../generator/basic.ts';
@@ -49,9 +50,8 @@ export function createGenerator(
         "return one, such as repeat(op('read')), or fromFunction(…) around a function that returns operations",
     );
   const validated = validate(returned, wrapError);
-  return isSteppable(returned)
-    ? steppable(validated, validateOperationsOnKey(returned, wrapError))
-    : validated;
+  if (!isSteppable(returned)) return validated;
+  return steppable(validated, validateOperationsOnKey(returned, wrapError));
 }
 
 function callUserCode<Result>(call: () => Result, wrapError: WrapError): Result {
@@ -72,24 +72,18 @@ function validateOperationsOnKey(
 ): Steppable['operationsOnKey'] {
   const validateField = (field: string, value: unknown): Generator => {
     if (isGenerator(value)) return validate(value, wrapError);
-    const expected = "a generator, such as repeat(op('read'))";
-    throw wrapError(
-      new UsageError(`steppable(): ${field}: expected ${expected}, got ${describeValue(value)}`),
-    );
+    const expected = "expected a generator, such as repeat(op('read'))";
+    throw wrapError(new UsageError(`steppable(): ${field}: ${expected}, got ${describeValue(value)}`));
   };
   return (keyIndex) => {
+    const returned = callUserCode(() => operationsOnKey(keyIndex), wrapError);
     // The spread turns a missing result into an empty object, whose fields then fail with a helpful message.
-    const { updates, reads, after, ...otherFields } = {
-      ...callUserCode(() => operationsOnKey(keyIndex), wrapError),
-    };
-    return {
-      ...otherFields,
-      updates: validateField('updates', updates),
-      reads: validateField('reads', reads),
-      after:
-        after &&
-        ((success) => validateField('after', callUserCode(() => after(success), wrapError) ?? nothing)),
-    };
+    const { updates, reads, after, ...otherFields } = { ...returned };
+    const validatedAfter: typeof after =
+      after &&
+      ((success) => validateField('after', callUserCode(() => after(success), wrapError) ?? nothing));
+    const validated = { updates: validateField('updates', updates), reads: validateField('reads', reads) };
+    return { ...otherFields, ...validated, after: validatedAfter };
   };
 }
 
@@ -118,8 +112,7 @@ export function listRecordedOperations(
       thread: (process as number) % concurrency,
       f,
       value,
-      ...(key !== undefined && { key }),
-      ...(node !== undefined && { node }),
+      ...defined({ key, node }),
     }));
 }
 

@@ -141,7 +141,7 @@ export class BackgroundWork {
     return { ...event, value: { ...value, ...defined({ cutOff }) } };
   }
 
-  /** Stops the run at this entry, unless the plan tolerates the failure, as it does if its `name` is known. */
+  /** Stops the run at this entry, unless the plan tolerates the failure, as it does a known failure of this `name`. */
   #stopAt({ index }: Operation, checker: string, why: string, name?: string): void {
     const { target, plan, stopEarly } = this.#options;
     if (stopsAtFailure(checker, target, plan, name)) stopEarly({ checker, operation: index, why });

@@ -83,9 +83,11 @@ export class Instances {
       const attempts = activities.flatMap(({ nodes }) => nodes.get(node)?.latestAttempts ?? []);
       const errors = attempts.filter(({ works }) => !works);
       const isInUse = attempts.some(({ completion }) => nowNs - completion.time < this.#recentNs);
-      if (!isInUse || (errors.length === 0 && !faults.hasHadFault)) return false;
+      const mayBeDamaged = errors.length > 0 || faults.hasHadFault;
+      if (!isInUse || !mayBeDamaged) return false;
+      const lastErrorNs = Math.max(...errors.map(({ invoke }) => invoke.time));
       const cleanAttempts = attempts.filter(
-        ({ invoke: { time } }) => time >= sinceNs && errors.every(({ invoke }) => invoke.time < time),
+        ({ invoke }) => invoke.time >= sinceNs && invoke.time > lastErrorNs,
       );
       return cleanAttempts.length < CLEAN_ATTEMPTS_MIN;
     });
@@ -114,10 +116,9 @@ export class Instances {
   #findHighErrorRate(f: string, { latestAttempts }: NodeTally, sinceNs: number, nowNs: number): Lag['rate'] {
     // Errors before the first success do not count, because drivers need time to reconnect after a fault.
     const attempts = latestAttempts.filter(
-      ({ invoke, workedNs }) => Math.min(invoke.time, workedNs) >= sinceNs,
+      ({ invoke, workedNs }) => invoke.time >= sinceNs && workedNs >= sinceNs,
     );
     const errors = attempts.filter(({ works }) => !works);
-    // The target may raise the default share of errors with `allowedErrors`.
     const allowedShare = Math.max(USUAL_ERRORS.own, findAllowedShare(this.#allowedErrors, f) ?? 0);
     const isHigh = errors.length >= ERRORS_MIN && errors.length > allowedShare * attempts.length;
     const isRecent = errors.some(({ completion }) => nowNs - completion.time < this.#recentNs);
@@ -136,9 +137,8 @@ export class Instances {
     const idle = lags.filter(({ f }) => this.#isRecurring(f)).map(({ node }) => node);
     const otherInstances = this.#application.instances.filter((node) => !idle.includes(node));
     if (idle.length === 0 || otherInstances.length === 0) return;
-    const stopDisturbing = await this.#application
-      .disturb({ ...SLOWDOWN.trouble, from: otherInstances })
-      .catch(() => undefined);
+    const trouble = { ...SLOWDOWN.trouble, from: otherInstances };
+    const stopDisturbing = await this.#application.disturb(trouble).catch(() => undefined);
     await time.sleep(SLOWDOWN.ms);
     await stopDisturbing?.().catch(() => undefined);
   }
@@ -158,9 +158,8 @@ export class Instances {
       if (restarts(latest) && latest.nodes.includes(node)) return false;
       return this.findLags(getEndNs(latest), nowNs).some((lag) => lag.node === node);
     };
-    const recovering = nodes.filter(
-      (node) => this.#application.instances.includes(node) && mustStillRecover(node),
-    );
+    const instances = nodes.filter((node) => this.#application.instances.includes(node));
+    const recovering = instances.filter(mustStillRecover);
     if (recovering.length === 0) return undefined;
     return `${recovering.join(' ')} has not recovered yet, and a restart would hide that`;
   }
@@ -177,9 +176,8 @@ export class Instances {
   }
 
   #listFaultsOf(node: NodeId, faults: readonly FaultRecord[]): FaultRecord[] {
-    return faults.filter(({ nodes }) =>
-      nodes.some((affected) => affected === node || this.#application.databases.includes(affected)),
-    );
+    const { databases } = this.#application;
+    return faults.filter(({ nodes }) => nodes.includes(node) || nodes.some((hit) => databases.includes(hit)));
   }
 }
 

@@ -40,12 +40,8 @@ const HANDOVER_MS_MAX = 30_000;
  * A checker that needs a larger heap kills the thread, and its verdict is `unknown`. A larger young generation trades
  * memory for fewer garbage collections.
  */
-const PROCESS_OPTIONS = {
-  data: undefined,
-  hasInput: true,
-  heapMib: LIMITS.checkerHeap.most / 2 ** 20,
-  youngMib: 24,
-};
+const HEAP_SIZES = { heapMib: LIMITS.checkerHeap.most / MIB, youngMib: 24 };
+const PROCESS_OPTIONS = { data: undefined, hasInput: true, ...HEAP_SIZES };
 /**
  * A history beyond this size always gets a new process. Its check may need much memory, and a process learns only at
  * its start how much memory the harness has left.
@@ -98,50 +94,59 @@ class CheckSession {
     this.#ended.resolve(undefined);
   };
 
-  /**
-   * Starts a thread, and returns the results of all checkers from this index on.
-   *
-   * @param names the names of those checkers, or a placeholder as long as no thread has loaded the target
-   */
+  /** Starts a thread for the checkers from this index on. Until the target is loaded, `names` is a placeholder. */
   async checkFrom(firstCheckerIndex: number, names: readonly string[]): Promise<CheckResult[]> {
     if (names.length === 0 || this.#whyEnded !== undefined) return names.map((name) => this.#giveUp(name));
     const isShort = sum(this.#historyBlocks.map(({ length }) => length)) <= LONG_HISTORY_BYTES;
-    const usedWorker = spare.take(isShort ? this.#spareKey : undefined);
+    const spareWorker = spare.take(isShort ? this.#spareKey : undefined);
     const worker =
-      usedWorker ?? startWorkerProcess(moduleBeside(import.meta.url, './check-worker'), PROCESS_OPTIONS);
+      spareWorker ?? startWorkerProcess(moduleBeside(import.meta.url, './check-worker'), PROCESS_OPTIONS);
     const timeoutMs = this.#remainingMs * CHECKER_TIME_SHARE;
     worker.post({ request: this.#serializedRequest, firstCheckerIndex, timeoutMs });
     for (const bytes of this.#historyBlocks) worker.write(bytes);
-    const receive = (): Promise<CheckMessage | undefined> =>
-      Promise.race([worker.receive(), this.#ended.promise]);
 
-    const plan = await receive();
+    const plan = await this.#receive(worker);
     if (plan?.kind !== 'plan') {
       void worker.end();
       // Some files cannot be loaded twice, such as one that registers a model with a package.
-      if (usedWorker !== undefined) return this.checkFrom(firstCheckerIndex, names);
+      if (spareWorker !== undefined) return this.checkFrom(firstCheckerIndex, names);
       // A new process is not replaced, because the next one would fail in the same way.
       return names.map((name) => this.#giveUp(name, plan));
     }
+    return this.#collectResults(worker, firstCheckerIndex, plan.checkers);
+  }
+
+  /** Receives one result for each name. After a handover, a new thread gives the results of the later checkers. */
+  async #collectResults(
+    worker: CheckProcess,
+    firstIndex: number,
+    names: readonly string[],
+  ): Promise<CheckResult[]> {
     const results: CheckResult[] = [];
-    let handover: Promise<CheckResult[]> | undefined;
-    let message: CheckMessage | undefined;
-    for (const [offset, name] of plan.checkers.entries()) {
+    let laterResults: Promise<CheckResult[]> | undefined;
+    let isReusable = false;
+    for (const [offset, name] of names.entries()) {
       const handOver = (): void => {
-        handover ??= this.checkFrom(firstCheckerIndex + offset + 1, plan.checkers.slice(offset + 1));
+        laterResults ??= this.checkFrom(firstIndex + offset + 1, names.slice(offset + 1));
       };
       const timer = setTimeout(handOver, Math.min(HANDOVER_MS_MAX, this.#remainingMs * HANDOVER_TIME_SHARE));
-      message = await receive();
+      const message = await this.#receive(worker);
       clearTimeout(timer);
+      isReusable = message?.kind === 'result' && message.isReusable;
       if (message?.kind !== 'result') {
         results.push(this.#giveUp(name, message));
         handOver();
       } else if (message.result !== undefined) results.push(message.result);
-      if (handover !== undefined) break;
+      if (laterResults !== undefined) break;
     }
-    if (message?.kind === 'result' && message.isReusable) spare.keep(worker, this.#spareKey);
+    if (isReusable) spare.keep(worker, this.#spareKey);
     else void worker.end();
-    return [...results, ...((await handover) ?? [])];
+    return [...results, ...((await laterResults) ?? [])];
+  }
+
+  /** Undefined if the session ends first. */
+  #receive(worker: CheckProcess): Promise<CheckMessage | undefined> {
+    return Promise.race([worker.receive(), this.#ended.promise]);
   }
 
   /** At least 1, so that a thread which starts at the deadline still gets a valid time limit. */

@@ -21,7 +21,7 @@ import {
   type TestPlan,
   confirmedFamilies,
 } from '../../store/results.ts';
-import type { Claim, Happenings, Need } from '../target/claim.ts';
+import type { Claim, Happenings } from '../target/claim.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import {
@@ -32,6 +32,8 @@ import {
   parseRequirement,
 } from './requirements.ts';
 import type { Evidence } from './recorded-run.ts';
+
+type UnmetNeeds = ReadonlyMap<Claim, string | undefined>;
 
 export const NONE_SUCCEEDED = 'no client operation succeeded';
 /** The reason why a node program's claim is untested if it names the checker for an application's databases. */
@@ -51,9 +53,8 @@ export function isClaimed(
   claimsOption?: TestPlan['claims'],
 ): boolean {
   if (claimsOption === 'all' || under === 'any') return true;
-  return families.every((family) =>
-    'except' in under ? !under.except.includes(family) : under.includes(family),
-  );
+  if ('except' in under) return families.every((family) => !under.except.includes(family));
+  return families.every((family) => under.includes(family));
 }
 
 /** The families that the claim lists. Undefined if it holds under any fault, or under all except some. */
@@ -79,30 +80,18 @@ export function listClaimsMet(
 }
 
 export function judgeClaims(run: Evidence): ClaimResult[] {
-  const { target, checks, history } = run;
-  const hasAnySuccess = history.some((entry) => entry.type === 'ok' && isClient(entry));
-  const unmetNeeds = new Map(target.claims.map((claim) => [claim, describeUnmetNeed(claim, run)]));
-  const violatesClaimWithMetNeeds = (check: CheckResult): boolean =>
-    target.claims.some(
-      (claim) => claim.checker === check.checker && isViolated(claim, check) && !unmetNeeds.get(claim),
-    );
-
-  /** Returns undefined if the check has tested the claim, so that the check's verdict is the claim's. */
-  const explainUntested = (claim: Claim, check: CheckResult): string | undefined => {
-    if (check.valid !== false) return hasAnySuccess ? unmetNeeds.get(claim) : NONE_SUCCEEDED;
-    // A checker may stop at its first violation, so it may not have looked for a violation of this claim.
-    if (!isViolated(claim, check)) return describeOtherFailure(claim.checker);
-    // A violation is blamed on the claims whose needs the run has met. If there is no such claim, the violation must
-    // not get lost, so it is blamed on this claim even if a need is unmet.
-    return violatesClaimWithMetNeeds(check) ? unmetNeeds.get(claim) : undefined;
-  };
-
-  return target.claims.map((claim) => {
+  const hasAnySuccess = run.history.some((entry) => entry.type === 'ok' && isClient(entry));
+  const unmetNeeds = new Map(run.target.claims.map((claim) => [claim, describeUnmetNeed(claim, run)]));
+  return run.target.claims.map((claim) => {
     const coverage = judgeCoverage(claim, run);
     const untested = (why: string): ClaimResult => ({ ...coverage, valid: 'unknown', untested: true, why });
-    const check = checks.find(({ checker }) => checker === claim.checker);
+    const check = run.checks.find(({ checker }) => checker === claim.checker);
     if (check === undefined) return untested(explainMissingCheck(claim.checker, run));
-    const whyUntested = explainUntested(claim, check);
+    if (check.valid === false) {
+      const whyNotBlamed = explainNotBlamed(claim, check, unmetNeeds);
+      return whyNotBlamed === undefined ? { ...coverage, valid: false } : untested(whyNotBlamed);
+    }
+    const whyUntested = hasAnySuccess ? unmetNeeds.get(claim) : NONE_SUCCEEDED;
     if (whyUntested !== undefined) return untested(whyUntested);
     if (check.valid !== true || coverage.claimed === 'no') return { ...coverage, valid: check.valid };
     const under = confirmedFamilies(run.faults).sort();
@@ -110,6 +99,18 @@ export function judgeClaims(run: Evidence): ClaimResult[] {
     if (missed.length === 0) return { ...coverage, valid: true, under };
     return { ...coverage, valid: 'unknown', why: `not tested under ${formatList(missed)}` };
   });
+}
+
+/** Why the failure of its check is not blamed on the claim, or undefined if it is. `unmetNeeds` has every claim. */
+function explainNotBlamed(claim: Claim, check: CheckResult, unmetNeeds: UnmetNeeds): string | undefined {
+  // A checker may stop at its first violation, so it may not have looked for a violation of this claim.
+  if (!isViolated(claim, check)) return describeOtherFailure(claim.checker);
+  // A violation is blamed on the claims whose needs the run has met. If there is no such claim, the violation must
+  // not get lost, so it is blamed on this claim even if a need is unmet.
+  const violatesClaimWithMetNeeds = [...unmetNeeds].some(
+    ([other, unmetNeed]) => other.checker === check.checker && isViolated(other, check) && !unmetNeed,
+  );
+  return violatesClaimWithMetNeeds ? unmetNeeds.get(claim) : undefined;
 }
 
 /** The families that the plan requires for this claim, or for the whole run because the user has named them. */
@@ -132,9 +133,7 @@ function judgeCoverage(
 ): Pick<ClaimResult, 'property' | 'checker' | 'claimed' | 'earlyChecks'> {
   const { property, checker } = claim;
   const coversAllFaults = isClaimed(claim, listFamilyNames(plan.nemesis), plan.claims);
-  const earlyChecks = checks
-    .filter(({ brokenEarly }) => brokenEarly?.includes(property))
-    .map((check) => check.checker);
+  const earlyChecks = checks.flatMap((check) => (check.brokenEarly?.includes(property) ? check.checker : []));
   return {
     property,
     checker,
@@ -156,23 +155,18 @@ export function listTestedClaims({ valid, claims }: Pick<RunResults, 'valid' | '
   if (valid === 'unknown') return [];
   const wasTested = (claim: ClaimResult): boolean =>
     claim.valid !== 'unknown' || claim.why === describeOtherFailure(claim.checker);
-  return claims
-    .filter((claim) => claim.claimed === 'yes' && wasTested(claim))
-    .map(({ property }) => property);
+  const madeClaims = claims.filter(({ claimed }) => claimed === 'yes');
+  return madeClaims.filter(wasTested).map(({ property }) => property);
 }
 
-/** Describes the first need of the claim that the run has not met. Undefined if all needs are met. */
 function describeUnmetNeed({ needs = [] }: Claim, run: Happenings): string | undefined {
-  let unmetNeed: Need | undefined;
   try {
-    unmetNeed = needs.find((need) => !need.isMet(run));
+    const need = needs.find((candidate) => !candidate.isMet(run));
+    return need?.remedy === undefined ? need?.unmet : `${need.unmet}; ${need.remedy}`;
   } catch (error) {
     // Users write `isMet`, and a bug in it must not lose the run's results.
     return `the claim's precondition threw: ${describeThrown(error)}`;
   }
-  if (unmetNeed === undefined) return undefined;
-  const { unmet, remedy } = unmetNeed;
-  return remedy === undefined ? unmet : `${unmet}; ${remedy}`;
 }
 
 function explainMissingCheck(checker: string, { plan, target, checks }: Evidence): string {
@@ -180,14 +174,13 @@ function explainMissingCheck(checker: string, { plan, target, checks }: Evidence
   if (checker === INVARIANTS && target.system === undefined) return NO_DATABASE;
   if (checker === ASSERTIONS && checks.some((check) => check.checker === INVARIANTS))
     return `the check "${ASSERTIONS}" had no data to check; for invariants on a database, name "${INVARIANTS}"`;
-  if (checker === PROGRESS)
-    return (plan.progressLimitMs ?? 0) > 0
-      ? 'the run never had a phase with a fault-free majority'
-      : 'needs --progress-limit';
+  if (checker === PROGRESS) {
+    const hasLimit = (plan.progressLimitMs ?? 0) > 0;
+    return hasLimit ? 'the run never had a phase with a fault-free majority' : 'needs --progress-limit';
+  }
   const otherWorkloads = listOtherWorkloads(checker, target, plan.workload);
-  return otherWorkloads.length > 0
-    ? `needs --workload ${otherWorkloads.join(' or ')}`
-    : `the check "${checker}" had no data to check`;
+  if (otherWorkloads.length > 0) return `needs --workload ${otherWorkloads.join(' or ')}`;
+  return `the check "${checker}" had no data to check`;
 }
 
 /** The workloads that have this checker. Empty if the run's own workload is among them. */

@@ -49,9 +49,8 @@ export async function checkUnderClaims(
   const { plan } = run;
   if (plan === undefined) return check(run);
   const relevantClaims = listClaimsOn(checker.name, claims);
-  const excusableClaims = relevantClaims.filter(
-    (claim) => !isClaimed(claim, listFamilyNames(plan.nemesis), plan.claims),
-  );
+  const plannedFamilies = listFamilyNames(plan.nemesis);
+  const excusableClaims = relevantClaims.filter((claim) => !isClaimed(claim, plannedFamilies, plan.claims));
   if (excusableClaims.length === 0) return check(run);
 
   const faultStarts = listFaultStarts(plan, run);
@@ -59,13 +58,12 @@ export async function checkUnderClaims(
     claim,
     excuse: faultStarts.find(({ family }) => !isClaimed(claim, [family])),
   }));
-  // No part of the run precedes a fault that was active from the start.
-  const excuses = faultStarts.filter(
-    (fault) => fault.start > BEFORE_THE_TEST && limitedClaims.some(({ excuse }) => excuse === fault),
-  );
+  const isExcuse = (fault: FaultStart): boolean =>
+    fault.start > BEFORE_THE_TEST && limitedClaims.some(({ excuse }) => excuse === fault);
+  const endsOfParts = isPrefixClosed(checker) ? faultStarts.filter(isExcuse) : [];
 
   // The parts are checked first, because a check of the whole run may use up the time.
-  for (const fault of isPrefixClosed(checker) ? excuses : []) {
+  for (const fault of endsOfParts) {
     const part = cutRunBefore(fault.start, run, plan);
     if (checker.applies?.(part.history, part.logs, run.watched) === false) continue;
     const partResult = await check(part);
@@ -132,13 +130,11 @@ function cutRunBefore(endNs: number, run: RecordedRun, plan: TestPlan): Recorded
   const isEarlier = ({ time, trueTime }: LogEntry): boolean =>
     typeof trueTime === 'number' ? trueTime < endMs : areClocksRight && time < endMs;
   const firstLaterIndex = history.findIndex(({ time }) => time >= endNs);
-  return {
-    ...run,
-    history: firstLaterIndex === -1 ? history : history.slice(0, firstLaterIndex),
-    logs: Object.fromEntries(
-      Object.entries(logs).map(([node, log]) => [node, log.slice(0, log.findLastIndex(isEarlier) + 1)]),
-    ),
-  };
+  const earlierHistory = firstLaterIndex === -1 ? history : history.slice(0, firstLaterIndex);
+  const earlierLogs = Object.fromEntries(
+    Object.entries(logs).map(([node, log]) => [node, log.slice(0, log.findLastIndex(isEarlier) + 1)]),
+  );
+  return { ...run, history: earlierHistory, logs: earlierLogs };
 }
 
 function describeEarlyViolation(property: string, { family, start }: FaultStart): string {

@@ -77,11 +77,12 @@ export class OnlineChecks {
     return this.#entries.length >= this.#nextPrefixLength;
   }
 
-  /** Returns the earliest violation. The mode `batch` saves some checks work, and must be the same in all calls. */
+  /** Returns the earliest violation. With `batch`, a check may take all entries at once. Never change the mode. */
   add(entries: History, mode?: 'batch'): FoundViolation | undefined {
     if (this.#prefixCheckers.size > 0) for (const entry of entries) this.#entries.push(entry);
     let earliest: FoundViolation | undefined;
     for (const [checker, check] of this.#checks) {
+      // If the check throws, the note names this entry. A batch is named by its first entry.
       let { index } = entries[0];
       try {
         let violation: Violation | undefined;
@@ -153,8 +154,8 @@ async function canCheckPrefixes(checker: Checker): Promise<boolean> {
 }
 
 function describeUnableToFollow(checkers: readonly Checker[], totalCount: number): string {
-  const limitation =
-    checkers.length === totalCount ? 'cannot stop this run early' : 'cannot stop at every violation';
+  const canAnyFollow = checkers.length < totalCount;
+  const limitation = canAnyFollow ? 'cannot stop at every violation' : 'cannot stop this run early';
   const names = formatList(checkers.map(({ name }) => `"${name}"`));
   const verb = checkers.length === 1 ? 'checks' : 'check';
   return `--fail-fast ${limitation}, because ${names} ${verb} the history only after the run.`;
@@ -162,7 +163,6 @@ function describeUnableToFollow(checkers: readonly Checker[], totalCount: number
 
 function assertViolation(result: unknown): asserts result is Violation {
   if (isJsonObject(result) && Number.isInteger(result['index'])) return;
-  throw new TypeError(
-    `expected the online check to return { index } or undefined; got ${JSON.stringify(result)}`,
-  );
+  const got = JSON.stringify(result);
+  throw new TypeError(`expected the online check to return { index } or undefined; got ${got}`);
 }

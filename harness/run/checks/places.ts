@@ -90,9 +90,8 @@ function findInvariantDefinition({ title }: Problem, { target }: TargetCode): St
 /** Removes the frames of other files from a text, where they would bury `keptFrames`. The node's log has all frames. */
 function removeOtherFrames(text: string, keptFrames: readonly StackFrame[]): string {
   const keptFiles = new Set(keptFrames.map(({ file }) => file));
-  return text.replaceAll(FRAME_LINE, (line) =>
-    framesIn(line).some(({ file }) => keptFiles.has(file)) ? line : '',
-  );
+  const isKept = (line: string): boolean => framesIn(line).some(({ file }) => keptFiles.has(file));
+  return text.replaceAll(FRAME_LINE, (line) => (isKept(line) ? line : ''));
 }
 
 /** Whether the file belongs to a built-in target, or to the library on which users' node programs build. */
@@ -124,9 +123,8 @@ function getTargetScripts(code: TargetCode): Promise<ReadonlySet<string>> {
  * splitbrain. It lets esbuild follow the imports, which runs no code, and discards the bundle.
  */
 async function findTargetScripts({ target, targetModule }: TargetCode): Promise<ReadonlySet<string>> {
-  const programUrls = [target, ...Object.values(target.variants ?? {})].flatMap(
-    ({ nodeModule }) => nodeModule ?? [],
-  );
+  const versions = [target, ...Object.values(target.variants ?? {})];
+  const programUrls = versions.flatMap(({ nodeModule }) => nodeModule ?? []);
   const entryPoints = [targetModule, ...programUrls]
     .filter((url) => URL.parse(url)?.protocol === 'file:')
     .map(pathOf);

@@ -149,13 +149,9 @@ export function exactFaultRequirement({ family, kind, aim }: FaultName): Require
 
 /** Returns the requirements that this fault meets if it takes effect, from the most general to the most specific. */
 export function listRequirementsMetByFault({ family, kind, aim }: FaultName): Requirement[] {
-  return [
-    ANY_FAULT,
-    `fault ${family}`,
-    exactFaultRequirement({ family, kind }),
-    // Without an aim, this repeats the line above, which does no harm.
-    exactFaultRequirement({ family, kind, aim }),
-  ];
+  // Without an aim, the last two are equal, which does no harm.
+  const exact = [exactFaultRequirement({ family, kind }), exactFaultRequirement({ family, kind, aim })];
+  return [ANY_FAULT, `fault ${family}`, ...exact];
 }
 
 export function listRequirementsMetByPlan(plan: FaultPlan): Requirement[] {

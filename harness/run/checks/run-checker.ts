@@ -65,10 +65,8 @@ export async function runChecker(
     const hasUsedAllTime = tookMs >= context.timeoutMs;
     return { checker: checker.name, ...withTimeUp({ ...verdict, problems }, hasUsedAllTime), tookMs };
   } catch (error) {
-    const why =
-      error instanceof RangeError && isOutOfMemory(error)
-        ? OUT_OF_MEMORY
-        : describeThrown(error, Reflect.get(checker, 'check'));
+    const lacksMemory = error instanceof RangeError && isOutOfMemory(error);
+    const why = lacksMemory ? OUT_OF_MEMORY : describeThrown(error, Reflect.get(checker, 'check'));
     return unfinishedResult(checker.name, `the checker failed: ${why}`, performance.now() - beganMs);
   }
 }
@@ -91,30 +89,33 @@ async function checkAllowingForClientBugs(
   history: History,
   context: CheckContext,
 ): Promise<Verdict> {
-  const verdict = await checker.check(history, context);
-  assertVerdict(verdict);
+  const verdict = await runCheck(checker, history, context);
   const { misreports = [] } = context;
   if (verdict.valid === true) return rejectFalseSuccesses(verdict, misreports);
   if (verdict.valid !== false || misreports.length === 0) return verdict;
-  const recheck = async (changedHistory: History): Promise<Verdict> => {
-    const newVerdict = await checker.check(changedHistory, context);
-    assertVerdict(newVerdict);
-    return newVerdict;
-  };
+
+  // A driver's retry is a misreport too: the client has reported once what was sent several times.
   const retries = misreports.filter(({ reported }) => reported === 'once');
-  const outcomes = misreports.filter(({ reported }) => reported !== 'once');
-  const corrected = withUnknownOutcomes(history, outcomes);
-  const withoutMisreports = outcomes.length === 0 ? verdict : await recheck(corrected);
-  if (withoutMisreports.valid !== false) return blameClient(verdict, withoutMisreports, outcomes, history);
-  if (retries.length === 0) return withoutMisreports;
-  const withRetries = await recheck(withDriverRetries(corrected, retries));
-  if (withRetries.valid !== false || areRetriedMessages(withoutMisreports, withRetries, retries, history))
-    return blameClient(withoutMisreports, withRetries, retries, history);
+  const wrongOutcomes = misreports.filter(({ reported }) => reported !== 'once');
+  const correctedHistory = withUnknownOutcomes(history, wrongOutcomes);
+  const corrected = wrongOutcomes.length === 0 ? verdict : await runCheck(checker, correctedHistory, context);
+  if (corrected.valid !== false) return blameClient(verdict, corrected, wrongOutcomes, history);
+  if (retries.length === 0) return corrected;
+
+  const withRetries = await runCheck(checker, withDriverRetries(correctedHistory, retries), context);
+  if (withRetries.valid !== false || areRetriedMessages(corrected, withRetries, retries, history))
+    return blameClient(corrected, withRetries, retries, history);
   // `withRetries` has the indices of another history, so only its words can be shown.
   const remaining =
     withRetries.problems.map(sanitizeProblem).map(problemSentence).at(0) ?? withRetries.summary;
   const note = `The retries of the client's driver do not explain this failure. With them, this remains: ${remaining}`;
-  return { ...withoutMisreports, notes: [...(withoutMisreports.notes ?? []), note] };
+  return { ...corrected, notes: [...(corrected.notes ?? []), note] };
+}
+
+async function runCheck(checker: Checker, history: History, context: CheckContext): Promise<Verdict> {
+  const verdict = await checker.check(history, context);
+  assertVerdict(verdict);
+  return verdict;
 }
 
 /**

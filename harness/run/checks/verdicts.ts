@@ -80,6 +80,7 @@ export function judgeRun(recorded: Evidence): Judgement {
   const cut = findCut(history);
   const ranToItsEnd = stopped === undefined && cut === undefined;
   const hadFinalReads = ranToItsEnd && plan.final !== false;
+  // Only a run with final reads can lack a read-back, and only a stopped run can have a live violation.
   const checks = evidence.checks.map((check) =>
     hadFinalReads ? requireReadBack(check) : keepLiveViolation(check, stopped),
   );
@@ -102,11 +103,8 @@ export function judgeRun(recorded: Evidence): Judgement {
   ].filter((reason) => reason !== undefined);
   const decidingChecks = checks.filter((check) => decides(check.checker, claims));
   const unknownChecks = decidingChecks.filter(({ valid }) => valid === 'unknown');
-  const whyNoPass = [
-    ...problems.map(formatProblem),
-    ...unknownChecks.map(describeCheck),
-    ...unknownReasons,
-  ].at(0);
+  const reasons = [...problems.map(formatProblem), ...unknownChecks.map(describeCheck), ...unknownReasons];
+  const whyNoPass = reasons.at(0);
   // A failed check outranks all reasons for `unknown`.
   const verdictUnlessFailed = whyNoPass === undefined ? true : 'unknown';
   const valid = worst([...decidingChecks.map((check) => check.valid), verdictUnlessFailed]);
@@ -116,29 +114,19 @@ export function judgeRun(recorded: Evidence): Judgement {
   const couldReadBack = hadFinalReads && hasRecovered(checks) && problems.length === 0;
   const whyNotReadBack = couldReadBack ? findUnreadWrites(decidingChecks) : undefined;
   const whyIncomplete = stopped?.why ?? whyNoPass;
+  const obstacles = defined({ [COMPLETE_RUN]: whyIncomplete, [READ_BACK]: whyNotReadBack });
   const shown = {
     met: whyIncomplete === undefined ? [COMPLETE_RUN, ...runEvidence.met] : runEvidence.met,
-    obstacles: {
-      ...runEvidence.obstacles,
-      ...defined({ [COMPLETE_RUN]: whyIncomplete, [READ_BACK]: whyNotReadBack }),
-    },
+    obstacles: { ...runEvidence.obstacles, ...obstacles },
   };
+  // A caveat is a reason for `unknown`, unless a check has failed. Then the report shows it as a note.
   const notes = [
     ...(valid === true ? (evidence.passNotes ?? []) : []),
     ...(valid === false ? caveats : []),
     ...listNotes(evidence, valid),
   ];
-  return {
-    valid,
-    checks: sortForHeadline(checked),
-    claims,
-    problems,
-    unknownReasons,
-    whyNoPass,
-    notes,
-    service,
-    shown,
-  };
+  const sortedChecks = sortForHeadline(checked);
+  return { valid, checks: sortedChecks, claims, problems, unknownReasons, whyNoPass, notes, service, shown };
 }
 
 function describeCheck({ problems, summary }: CheckResult): string {
@@ -157,7 +145,6 @@ function judgeClaimsAndService(evidence: Evidence): ServiceJudgement & Pick<Judg
   };
 }
 
-/** Turns a pass into `unknown` if acknowledged writes were not read back, because those writes may be lost. */
 function requireReadBack(check: CheckResult): CheckResult {
   const summary = check.examined?.unread;
   if (check.valid !== true || summary === undefined) return check;

@@ -42,8 +42,7 @@ export class Faults {
   readonly listeners = new Set<FaultListener>();
   readonly #options: FaultsOptions;
   readonly #enqueue = oneAtATime();
-  /** When the latest request ended. */
-  #actedNs = -Infinity;
+  #lastRequestEndNs = -Infinity;
 
   constructor(options: FaultsOptions) {
     this.#options = options;
@@ -51,7 +50,7 @@ export class Faults {
 
   /**
    * @param aim called when all earlier requests have ended; returns undefined if the fault is no longer wanted
-   * @param onInjected called when the fault has taken effect, or has been skipped
+   * @param onInjected called when the fault takes effect, and in any case when the request ends, so possibly twice
    */
   inject(aim: () => ScriptedFault | undefined, onInjected: () => void): Promise<void> {
     const { nemesis, listLeading } = this.#options;
@@ -70,14 +69,14 @@ export class Faults {
         for (const listener of this.listeners) listener.onInjected?.({ ...active, logged });
         onInjected();
       };
-      await this.#request('start', scripted, details, () => nemesis.start(scripted, notify));
+      await this.#performRecorded('start', scripted, details, () => nemesis.start(scripted, notify));
     }).finally(onInjected);
   }
 
   /** Does nothing unless the fault is active. A skipped fault gets its entries too, as it does in a replay. */
   async heal(id: number, details: JsonObject = {}): Promise<void> {
     const { nemesis } = this.#options;
-    await nemesis.awaitProbe(id);
+    await nemesis.finishProbe(id);
     await this.#enqueue(async () => {
       const active = this.active.get(id);
       if (active === undefined) return;
@@ -85,7 +84,8 @@ export class Faults {
       if (logged)
         for (const listener of this.listeners) await listener.beforeHealing?.({ ...active, logged });
       await this.#awaitDistinctTime();
-      await this.#request('stop', scripted, details, async () => {
+      await this.#performRecorded('stop', scripted, details, async () => {
+        // A fault that is being healed no longer counts as active.
         this.active.delete(id);
         const outcome = await nemesis.stop(scripted);
         // A fault must never outlive its test, so the next `healAll` tries again.
@@ -117,10 +117,10 @@ export class Faults {
   /** Each request gets a time of its own, so that a list of the recorded times repeats the requests in their order. */
   async #awaitDistinctTime(): Promise<void> {
     const { time } = this.#options;
-    if (time.now() <= this.#actedNs) await time.sleep(INSTANT_MS);
+    if (time.now() <= this.#lastRequestEndNs) await time.sleep(INSTANT_MS);
   }
 
-  async #request(
+  async #performRecorded(
     action: 'start' | 'stop',
     { id, plan, isUnrecorded = false }: ScriptedFault,
     details: JsonObject,
@@ -130,8 +130,8 @@ export class Faults {
     const base = { process: 'nemesis', type: 'info', f: `${action}-${plan.family}` } as const;
     record({ time: time.now(), ...base, value: { id, ...details } }, !isUnrecorded);
     const outcome = await perform();
-    this.#actedNs = time.now();
-    record({ time: this.#actedNs, ...base, ...outcome }, !isUnrecorded);
+    this.#lastRequestEndNs = time.now();
+    record({ time: this.#lastRequestEndNs, ...base, ...outcome }, !isUnrecorded);
   }
 }
 
@@ -141,10 +141,9 @@ export class Faults {
  */
 export function findVictims({ sides, nodes }: FaultRecord, leaders: readonly NodeId[]): readonly NodeId[] {
   if (sides === undefined) return nodes;
-  const leaderRank = (side: readonly NodeId[]): number =>
-    side.some((node) => leaders.includes(node)) ? 1 : 0;
+  const hasLeader = (side: readonly NodeId[]): boolean => side.some((node) => leaders.includes(node));
   const [_mainSide, ...victimSides] = sides.toSorted(
-    (a, b) => b.length - a.length || leaderRank(a) - leaderRank(b),
+    (a, b) => b.length - a.length || Number(hasLeader(a)) - Number(hasLeader(b)),
   );
   return victimSides.flat();
 }

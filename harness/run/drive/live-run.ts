@@ -36,6 +36,8 @@ import { Threads, UNRECORDED_INDEX } from './threads.ts';
 /** The gap between two polls grows to the time waited so far divided by this number, so a long wait has few polls. */
 const POLL_GAP_DIVISOR = 20;
 
+type NewEntry = Omit<Operation, 'index'>;
+
 interface WaitOptions {
   readonly limitMs?: number;
   /** The condition is tested after each entry of the history, and at least this often. */
@@ -78,23 +80,25 @@ export class LiveRun {
   /** The error that has aborted the run, such as that of an invariant that throws. drive.ts rethrows it. */
   #failure: { readonly error: unknown } | undefined;
   readonly problems: Problem[] = [];
+  /** What the current phase is doing, in words that follow "while" in the message about a run that was cut short. */
+  activity = 'the clients were working';
 
+  // The phases run one after another. Each field below is written by the file that its comment names.
   /** Whether all members were running and connected after the latest healing (closing/heal.ts). */
   isHealthy = true;
-  /** Whether the members were the original nodes, with no change pending, after the latest healing. */
+  /** Whether the members were the original nodes, with no change pending, at the latest healing (closing/heal.ts). */
   hasOriginalMembers = true;
-  /** What the run is doing, in words that follow "while" in the message about a run that was cut short. */
-  activity = 'the clients were working';
-  /** The id of the next fault that the main phase's script does not have. */
+  /** The id of the next removal (closing/heal.ts). The main phase's script has all lower ids. */
   nextFaultId: number;
-  /** Whether the main phase has ended although the system had not recovered. */
+  /** Whether the main phase has ended although the system had not recovered (main-phase.ts). */
   hasGivenUp = false;
-  /** Whether the audit takes a minority of the nodes away. Undefined if the seed decides that. */
+  /** Whether the audit takes a minority of the nodes away (main-phase.ts). Undefined if the seed decides that. */
   wantsRemoval: boolean | undefined;
-  repeats: Repeats | undefined;
-  /** When the clients' work is expected to end. */
+  /** When the clients' work is expected to end (main-phase.ts). */
   findLimitMs = (): number => this.request.plan.timeLimitMs;
-  /** The names of the invariants on the nodes' statuses. Undefined until watcher.ts has tested them. */
+  /** The summary of the operations that the audit has sent without recording them (closing/audit.ts). */
+  repeats: Repeats | undefined;
+  /** The names of the invariants on the nodes' statuses, once they have been tested (watcher.ts). */
   watchedInvariants: readonly string[] | undefined;
 
   readonly #stop = new AbortController();
@@ -146,13 +150,10 @@ export class LiveRun {
       wasRerouted: ({ index }) => this.clients.exchanges?.wasRerouted(index) === true,
     });
     this.nemesis = this.#createNemesis();
-    const record = this.record.bind(this);
-    this.faults = new Faults({
-      nemesis: this.nemesis,
-      time,
-      record,
-      listLeading: () => this.leaders.listLeading(),
-    });
+    const record = (entry: NewEntry, isRecorded: boolean): Operation =>
+      isRecorded ? this.record(entry) : this.#trackUnrecorded(entry);
+    const listLeading = (): NodeId[] => this.leaders.listLeading();
+    this.faults = new Faults({ nemesis: this.nemesis, time, record, listLeading });
     this.clients = createClients(request, kind, this.ledger, {
       time,
       isCalm: () => service.faults.isFaultFree,
@@ -183,20 +184,9 @@ export class LiveRun {
     });
   }
 
-  /**
-   * Adds an entry to the history, and tells every part that follows the history. Use it instead of `recorder`.
-   *
-   * @param isRecorded if false, only the record of service, the log of repeats and the leader's watch get the entry
-   */
-  record(entry: Omit<Operation, 'index'>, isRecorded = true): Operation {
+  /** Adds an entry to the history, and tells every part that follows the history. Use it instead of `recorder`. */
+  record(entry: NewEntry): Operation {
     if (this.cut !== undefined) return this.#recordAfterCut(entry, this.cut.time);
-    if (!isRecorded) {
-      const unrecorded = { ...entry, index: UNRECORDED_INDEX };
-      this.service.add(unrecorded);
-      this.repeatLog.add(unrecorded);
-      this.leaders.add(unrecorded);
-      return unrecorded;
-    }
     // Some refusals of an application are normal responses, such as "sold out". An `ANSWER` entry tells the checkers
     // so, and must precede the first refusal of its kind.
     const refusalKind = this.instances?.findNewNormalRefusal(entry);
@@ -214,12 +204,21 @@ export class LiveRun {
     return operation;
   }
 
+  /** The checkers must not see the audit's removals and repeated writes, but the audit needs their outcomes. */
+  #trackUnrecorded(entry: NewEntry): Operation {
+    const unrecorded = { ...entry, index: UNRECORDED_INDEX };
+    if (this.cut !== undefined) return unrecorded;
+    this.service.add(unrecorded);
+    this.repeatLog.add(unrecorded);
+    this.leaders.add(unrecorded);
+    return unrecorded;
+  }
+
   /** Drops every entry but `SERVICES`, by which the checkers recognise the history of an application. */
-  #recordAfterCut(entry: Omit<Operation, 'index'>, cutNs: number): Operation {
+  #recordAfterCut(entry: NewEntry, cutNs: number): Operation {
     const isAboutServices = entry.process === 'nemesis' && entry.f === SERVICES;
-    return isAboutServices
-      ? this.recorder.record({ ...entry, time: cutNs })
-      : { ...entry, index: UNRECORDED_INDEX };
+    if (isAboutServices) return this.recorder.record({ ...entry, time: cutNs });
+    return { ...entry, index: UNRECORDED_INDEX };
   }
 
   /** Records an entry that is neither a client's operation nor a fault, such as the outcome of the audit. */
@@ -240,12 +239,8 @@ export class LiveRun {
   }
 
   interpret(generator: Generator, options: Partial<InterpreterOptions> = {}): Promise<void> {
-    return interpret(generator, {
-      threads: this.threads,
-      time: this.time,
-      signal: this.clientsStopped,
-      ...options,
-    });
+    const { threads, time, clientsStopped } = this;
+    return interpret(generator, { threads, time, signal: clientsStopped, ...options });
   }
 
   /** Waits until the condition holds, the limit passes, or `ended` aborts. Returns whether the condition was met. */
@@ -253,28 +248,29 @@ export class LiveRun {
     const { limitMs = Infinity, pollMs = 1000, isSteady, poll } = options;
     const { time } = this;
     const sinceNs = time.now();
-    const met = new Bell();
-    const over = new Bell();
-    const stop = (): void => over.ring();
+    const conditionMet = new Bell();
+    // This bell cuts the current sleep short, whether the condition is met or `ended` aborts.
+    const wakeUp = new Bell();
+    const wake = (): void => wakeUp.ring();
     const test = (): void => {
-      if (!over.aborted && holds()) met.ring();
+      if (!wakeUp.aborted && holds()) conditionMet.ring();
     };
-    met.addEventListener('abort', stop);
-    ended.addEventListener('abort', stop);
+    conditionMet.addEventListener('abort', wake);
+    ended.addEventListener('abort', wake);
     this.#conditionTests.add(test);
-    while (!over.aborted && !ended.aborted) {
+    while (!wakeUp.aborted && !ended.aborted) {
       poll?.();
       test();
       const waitedMs = (time.now() - sinceNs) / NANOS_PER_MS;
       if (waitedMs >= limitMs) break;
       const gapMs = isSteady ? pollMs : Math.max(pollMs, waitedMs / POLL_GAP_DIVISOR);
-      await time.sleep(Math.min(gapMs, limitMs - waitedMs), over);
+      await time.sleep(Math.min(gapMs, limitMs - waitedMs), wakeUp);
     }
     this.#conditionTests.delete(test);
-    ended.removeEventListener('abort', stop);
+    ended.removeEventListener('abort', wake);
     // The next event gets a later time than its cause, so that a replay from the recorded times keeps their order.
     await time.sleep(INSTANT_MS);
-    return met.aborted;
+    return conditionMet.aborted;
   }
 
   /** Runs work in the background. If it rejects, as for a bug in the workload, the run fails with that error. */
@@ -291,9 +287,8 @@ export class LiveRun {
 
   listClientNodes(): readonly NodeId[] {
     const withoutClients = listNodesWithoutClients(this.request.target, this.request.plan.variant);
-    return (
-      this.cluster.system?.entries ?? this.ledger.members().filter((node) => !withoutClients.includes(node))
-    );
+    const servesClients = (node: NodeId): boolean => !withoutClients.includes(node);
+    return this.cluster.system?.entries ?? this.ledger.members().filter(servesClients);
   }
 
   /** Whether the run stops as soon as a node exits on its own. That saves CPU time in simulated runs of servers. */

@@ -34,6 +34,11 @@ const ALIGNMENT_NS = 10_000;
 /** A first response within this time does not delay the script of an application that starts cold. */
 const COLD_START_GRACE_MS = 500;
 
+/** A wait for recovery. `behindNs` is how far the script's clock was behind the test's when the stall was noticed. */
+type RecoveryWait =
+  | { readonly after: 'stall'; readonly stallMs: number; readonly behindNs: number }
+  | { readonly after: 'script'; readonly endMs: number };
+
 export class MainPhase implements Director {
   readonly #run: LiveRun;
   readonly #loop: Loop;
@@ -58,16 +63,8 @@ export class MainPhase implements Director {
   async perform(): Promise<void> {
     const run = this.#run;
     const { plan, schedule, operations, observer, mainPhaseTimeUp } = run.request;
-    const { clock } = this.#loop;
     const stop = (): void => this.#stopped.ring();
-    this.#stopped.addEventListener('abort', () => clock.ended.ring());
-    for (const signal of [run.clientsStopped, run.earlyStopper.tooManyCrashes]) whenAborted(signal, stop);
-    // Without a wait for recovery, the clients stop with the script, even if the nemesis is still busy.
-    clock.ended.addEventListener('abort', () => {
-      if (!this.#recovery.canWait) stop();
-    });
-    // A search ends the script early if its budget runs out.
-    if (mainPhaseTimeUp !== undefined) whenAborted(mainPhaseTimeUp, () => clock.ended.ring());
+    this.#connectEndSignals();
     // A fixed list of operations, as in a shrunk repro, replaces the steps that once chose them.
     const steps = operations === undefined ? plan.steps : undefined;
     if (steps === undefined) run.findLimitMs = () => this.#findEndMs();
@@ -98,6 +95,20 @@ export class MainPhase implements Director {
     if (steps !== undefined) this.#chooseAuditRemoval();
   }
 
+  #connectEndSignals(): void {
+    const { clientsStopped, earlyStopper, request } = this.#run;
+    const scriptEnded = this.#loop.clock.ended;
+    const stopClients = (): void => this.#stopped.ring();
+    this.#stopped.addEventListener('abort', () => scriptEnded.ring());
+    for (const signal of [clientsStopped, earlyStopper.tooManyCrashes]) whenAborted(signal, stopClients);
+    // Without a wait for recovery, the clients stop with the script, even if the nemesis is still busy.
+    scriptEnded.addEventListener('abort', () => {
+      if (!this.#recovery.canWait) stopClients();
+    });
+    // A search ends the script early if its budget runs out.
+    if (request.mainPhaseTimeUp !== undefined) whenAborted(request.mainPhaseTimeUp, () => scriptEnded.ring());
+  }
+
   awaitCondition(condition: SystemCondition): Promise<unknown> {
     const { clock } = this.#loop;
     const holds = this.#holds;
@@ -107,7 +118,7 @@ export class MainPhase implements Director {
       case 'trigger':
         return awaitTrigger(this.#run, condition.trigger, holds.pollMs, clock.ended);
       case 'leader':
-        return clock.stopDuring(() => holds.awaitLeader(condition.isRequired));
+        return clock.stopDuring(() => holds.awaitLeader(condition));
       case 'takeover':
         return clock.stopDuring(() => holds.holdFault(condition.id, condition.event));
       case 'time-limit':
@@ -151,30 +162,15 @@ export class MainPhase implements Director {
     const recovery = this.#recovery;
     const { stallMs } = run.request.plan;
     if (stallMs === undefined) return;
-    // A real application may need seconds to compile code or fill its pools, and faults would meet no traffic then.
-    if (run.instances !== undefined && !run.isSimulated && run.request.schedule.length > 0) {
-      const { activities, total } = run.service;
-      const isCold = (): boolean =>
-        activities.length > 0 &&
-        total.successes === 0 &&
-        activities.every(({ refusals }) => refusals.length === 0);
-      await clock.sleep(COLD_START_GRACE_MS);
-      const limitMs = stallMs - COLD_START_GRACE_MS;
-      if (isCold()) await clock.stopDuring(() => run.until(() => !isCold(), clock.ended, { limitMs }));
-    }
+    const isRealApplication = run.instances !== undefined && !run.isSimulated;
+    if (isRealApplication && run.request.schedule.length > 0) await this.#awaitColdStart(stallMs);
     // A held fault is expected to cause a stall, and stops the clock itself.
     const hasStalled = (): boolean =>
       !this.#holds.isHolding && recovery.canWait && recovery.listStalls().length > 0;
     while (await run.until(hasStalled, clock.ended)) {
-      const behindNs = clock.behindNs;
+      const { behindNs } = clock;
       await this.#loop.suspend(async () => {
-        // The clock is also set back by the stall's own length, which gives the system a rest before the next fault.
-        const extendRun = (): number => {
-          clock.setBack(Math.round(Math.min(stallMs, clock.nowMs) * NANOS_PER_MS));
-          this.#lostMs += (clock.behindNs - behindNs) / NANOS_PER_MS;
-          return this.#findEndMs();
-        };
-        await this.#awaitRecovery(extendRun, { isLast: false });
+        await this.#awaitRecovery({ after: 'stall', stallMs, behindNs });
       });
       if (!clock.ended.aborted && clock.nowMs < this.#findLimitOnClockMs())
         run.announce(
@@ -182,6 +178,17 @@ export class MainPhase implements Director {
           'routine',
         );
     }
+  }
+
+  /** A real application may need seconds to compile code or fill its pools, and faults would meet no traffic then. */
+  async #awaitColdStart(stallMs: number): Promise<void> {
+    const { clock } = this.#loop;
+    const { activities, total } = this.#run.service;
+    const hasRefused = (): boolean => activities.some(({ refusals }) => refusals.length > 0);
+    const isWarm = (): boolean => activities.length === 0 || total.successes > 0 || hasRefused();
+    await clock.sleep(COLD_START_GRACE_MS);
+    const limitMs = stallMs - COLD_START_GRACE_MS;
+    if (!isWarm()) await clock.stopDuring(() => this.#run.until(isWarm, clock.ended, { limitMs }));
   }
 
   /** A run that has served too little for a verdict may get *overtimes*, in which the clients work without faults. */
@@ -192,25 +199,32 @@ export class MainPhase implements Director {
     const needsOvertime = overtimes > 0 && recovery.needsMoreService(scriptEndMs);
     if (nemesis.records.length === 0 && recovery.listStalls().length === 0 && !needsOvertime) return;
     this.#load.keepTrying?.();
-    for (let left = overtimes, endMs = scriptEndMs; !this.#stopped.aborted && recovery.canWait; left--) {
-      await this.#awaitRecovery(() => endMs, { isLast: true });
-      if (left === 0 || request.mainPhaseTimeUp?.aborted === true || !recovery.needsMoreService(endMs))
-        return;
+    let endMs = scriptEndMs;
+    for (let overtimesLeft = overtimes; !this.#stopped.aborted && recovery.canWait; overtimesLeft--) {
+      await this.#awaitRecovery({ after: 'script', endMs });
+      const mayGoOn = overtimesLeft > 0 && request.mainPhaseTimeUp?.aborted !== true;
+      if (!mayGoOn || !recovery.needsMoreService(endMs)) return;
       await time.sleep(OVERTIME_SHARE * timeLimitMs, this.#stopped);
       endMs = time.now() / NANOS_PER_MS;
     }
   }
 
   /** Records the wait's outcome. Unless the system has recovered, the main phase ends. */
-  async #awaitRecovery(findEndMs: () => number, options: { isLast: boolean }): Promise<void> {
+  async #awaitRecovery(wait: RecoveryWait): Promise<void> {
     const run = this.#run;
-    const endBeforeMs = this.#findEndMs();
+    let endMs = wait.after === 'script' ? wait.endMs : this.#findEndMs();
     const { activity } = run;
     run.activity = 'it waited for the system to recover';
-    const outcome = await this.#recovery.wait(this.#stopped, options);
+    const outcome = await this.#recovery.wait(this.#stopped, { isLast: wait.after === 'script' });
     run.activity = activity;
     const hasRecovered = outcome !== undefined && outcome.stuck === undefined;
-    const endMs = hasRecovered || options.isLast ? findEndMs() : endBeforeMs;
+    if (hasRecovered && wait.after === 'stall') {
+      const { clock } = this.#loop;
+      // The clock is also set back by the stall's own length, which gives the system a rest before the next fault.
+      clock.setBack(Math.round(Math.min(wait.stallMs, clock.nowMs) * NANOS_PER_MS));
+      this.#lostMs += (clock.behindNs - wait.behindNs) / NANOS_PER_MS;
+      endMs = this.#findEndMs();
+    }
     if (outcome !== undefined)
       run.recordMarker(RECOVERY, { ...outcome, limit: Math.round(endMs * NANOS_PER_MS) });
     if (hasRecovered || !this.#recovery.canWait) return;
@@ -238,12 +252,10 @@ function chooseLoad(run: LiveRun, stopped: Bell): Load {
   const work = createGenerator(workload, 'generator', { concurrency, timeLimitMs });
   if (!isSteppable(work)) return new SteadyLoad(run, stopped);
   if (run.pacing.burstMs === undefined) return new SparseLoad(run, stopped, steps, work.operationsOnKey);
+  const hasEnoughClients = concurrency >= TEAM_SIZE * run.listClientNodes().length;
   // Bursts do not suit operations with a follow-up (`after`), such as locks, which need the workload's own timing.
-  const suitsBursts =
-    concurrency >= TEAM_SIZE * run.listClientNodes().length && work.operationsOnKey(0).after === undefined;
-  return suitsBursts
-    ? new BurstLoad(run, stopped, steps, work.operationsOnKey)
-    : new SteadyLoad(run, stopped);
+  if (!hasEnoughClients || work.operationsOnKey(0).after !== undefined) return new SteadyLoad(run, stopped);
+  return new BurstLoad(run, stopped, steps, work.operationsOnKey);
 }
 
 /** Watches for nodes that exit on their own. A real run only tells the user, while a simulated run may stop early. */

@@ -73,13 +73,13 @@ export class LoggedFault {
   readonly #onChanged: (record: FaultRecord) => void;
 
   constructor(fields: NewRecord, plan: FaultPlan, onChanged: (record: FaultRecord) => void) {
-    this.#record = {
-      ...fields,
+    const unproven = {
       confirmed: false,
       evidence: 'not probed',
       healed: false,
       healEvidence: 'never healed',
     };
+    this.#record = { ...fields, ...unproven };
     this.plan = plan;
     this.#onChanged = onChanged;
   }
@@ -135,6 +135,7 @@ export class LoggedFault {
     record.evidence = `${evidence}, before it was healed; at first: ${record.evidence}`;
   }
 
+  /** Records what an armed fault has done. */
   addConclusion(conclusion: Confirmation & Partial<Pick<Fault, 'nodes' | 'errors'>>): void {
     const { confirmed, masked, evidence, nodes = [], errors } = conclusion;
     const record = this.#record;
@@ -170,6 +171,7 @@ export class LoggedFault {
     this.publish();
   }
 
+  /** Takes the confirmation back. A fault that the system has bypassed is not masked, so the verdict is `unknown`. */
   withdraw({ why, isBypassed = false }: Miss): void {
     const record = this.#record;
     record.confirmed = false;

@@ -31,6 +31,10 @@ const SLOW_RESPONSE_MS = 500;
 const START_OF_TEST_NS = 0;
 const NO_EPOCH = 0;
 
+/** The nemesis records each action twice: the request has an object as its value, and the outcome a sentence. */
+const isFaultOutcome = (entry: Operation): boolean =>
+  isNemesisAction(entry) && typeof entry.value === 'string';
+
 export interface LeaderWatchOptions extends TermWatchOptions {
   readonly ledger: Pick<FaultLedger, 'cluster' | 'healthy' | 'members'>;
   /** `roles`: the nodes say who leads. `outcomes`: only their responses to clients show it. `none`: no watch. */
@@ -63,22 +67,20 @@ export class LeaderWatch {
   readonly #inferred: InferredLeader | undefined;
   /** Undefined once terms are no longer recorded. */
   #terms: TermWatch | undefined;
-  readonly #surveyIntervalNs: number;
   #surveyedNs = -Infinity;
   #entriesSinceSurvey = Infinity;
   #isOver = false;
-  /** Whether the nemesis has acted since the last survey that followed a success. */
-  #mayHaveChanged = true;
+  /** Cleared by the survey that a success prompts, so that each action of the nemesis prompts only one such survey. */
+  #hasNemesisActed = true;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
     const { source, ledger, service } = options;
-    this.#surveyIntervalNs =
-      (ledger.cluster.peek === undefined ? SURVEY_MS.request : SURVEY_MS.peek) * NANOS_PER_MS;
     this.#terms = new TermWatch(options);
     if (source !== 'outcomes') return;
     this.#inferred = new InferredLeader(ledger.cluster.system?.entries ?? [], service, {
       onRole: (node, leads) => this.#addRole(node, { leads, epoch: NO_EPOCH }),
+      // Later outcomes have shown that the inference was wrong.
       onRetract: () => {
         this.hasManyLeaders = false;
         this.#leading.clear();
@@ -110,20 +112,24 @@ export class LeaderWatch {
   add(entry: Operation): void {
     if (this.#isOver || entry.f === LEADER_TERMS) return;
     this.#inferred?.add(entry);
-    if (this.#terms?.add(entry) === true && entry.node !== undefined) this.#request(entry.node);
-    const { ledger, entriesPerSurvey } = this.#options;
+    const needsTerm = this.#terms?.add(entry) === true;
+    if (needsTerm && entry.node !== undefined) this.#askInBackground(entry.node);
     this.#entriesSinceSurvey++;
-    const isAffordable = ledger.cluster.peek !== undefined || this.#entriesSinceSurvey >= entriesPerSurvey;
-    const isDue = isAffordable && entry.time - this.#surveyedNs >= this.#surveyIntervalNs;
     // After the nemesis has acted, a success at another node than the known leader may point to a new leader.
     const suggestsChange =
-      this.#mayHaveChanged && entry.type === 'ok' && entry.node !== this.listLeading().at(0);
-    if (suggestsChange) this.#mayHaveChanged = false;
-    else if (entry.process === 'nemesis') this.#mayHaveChanged = true;
+      this.#hasNemesisActed && entry.type === 'ok' && entry.node !== this.listLeading().at(0);
+    if (suggestsChange) this.#hasNemesisActed = false;
+    else if (entry.process === 'nemesis') this.#hasNemesisActed = true;
     // A step may cut a leader off before it has served anything. Only a survey at that fault can record its term.
-    const isFaultOutcome = isNemesisAction(entry) && typeof entry.value === 'string';
-    const mayMissTerm = isFaultOutcome && this.#terms?.hasSeenTerm === true;
-    if (suggestsChange || isDue || mayMissTerm) this.survey();
+    const mayMissTerm = isFaultOutcome(entry) && this.#terms?.hasSeenTerm === true;
+    if (suggestsChange || mayMissTerm || this.#isSurveyDue(entry.time)) this.survey();
+  }
+
+  #isSurveyDue(nowNs: number): boolean {
+    const { ledger, entriesPerSurvey } = this.#options;
+    const canPeek = ledger.cluster.peek !== undefined;
+    if (!canPeek && this.#entriesSinceSurvey < entriesPerSurvey) return false;
+    return nowNs - this.#surveyedNs >= (canPeek ? SURVEY_MS.peek : SURVEY_MS.request) * NANOS_PER_MS;
   }
 
   /** Asks each node for its role, unless an earlier request is still open. Does not wait for the responses. */
@@ -137,7 +143,7 @@ export class LeaderWatch {
       cluster.peek((node, status) => this.#addRole(node, readRole(status ?? {})));
       return;
     }
-    for (const node of ledger.members()) this.#request(node);
+    for (const node of ledger.members()) this.#askInBackground(node);
   }
 
   async awaitSurvey(): Promise<void> {
@@ -169,11 +175,11 @@ export class LeaderWatch {
     await Promise.all(this.#openRequests.values());
   }
 
-  #request(node: NodeId): void {
+  #askInBackground(node: NodeId): void {
     if (this.#openRequests.has(node)) return;
-    const asked = this.#ask(node).then((leads) => {
+    const asked = this.#askForRole(node).then((leads) => {
       this.#openRequests.delete(node);
-      if (leads && this.#terms?.needsResponse(node) === true) this.#request(node);
+      if (leads && this.#terms?.needsResponse(node) === true) this.#askInBackground(node);
     });
     this.#openRequests.set(node, asked);
   }
@@ -187,8 +193,8 @@ export class LeaderWatch {
     const firstLeader = Promise.withResolvers<undefined>();
     const allResponded = new Bell();
     const responses = nodes.map(async (node) => {
-      if (!(await this.#ask(node))) return;
-      if (this.#terms?.needsResponse(node) === true) this.#request(node);
+      if (!(await this.#askForRole(node))) return;
+      if (this.#terms?.needsResponse(node) === true) this.#askInBackground(node);
       leaders.push(node);
       firstLeader.resolve(undefined);
     });
@@ -198,7 +204,7 @@ export class LeaderWatch {
   }
 
   /** Asks one node for its role, and records the role. Returns whether the node says that it leads. Never rejects. */
-  async #ask(node: NodeId): Promise<boolean> {
+  async #askForRole(node: NodeId): Promise<boolean> {
     const { ledger, timeoutMs, time } = this.#options;
     const askedNs = time.now();
     const isHealthy = ledger.healthy().includes(node);

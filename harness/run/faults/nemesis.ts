@@ -51,7 +51,7 @@ type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 interface ActiveFault {
   readonly fault: Fault;
   readonly logged: LoggedFault;
-  /** Whether the caller is waiting to heal the fault. */
+  /** Whether the caller is waiting to heal the fault, so that its probe must not be retried. */
   isEnding?: boolean;
   /** Resolves when the probe has ended, and never rejects. */
   probing?: Promise<void>;
@@ -121,23 +121,26 @@ export class Nemesis {
     return this.#perform(planned.id, `start-${planned.plan.family}`, () => this.#start(planned, onInjected));
   }
 
-  async awaitProbe(id: number): Promise<void> {
+  /** Tells the fault's running probe to stop retrying, and waits for its result. Call before healing the fault. */
+  async finishProbe(id: number): Promise<void> {
     const active = this.#active.get(id);
     if (active !== undefined) active.isEnding = true;
     await active?.probing;
   }
 
   async stop({ id, plan }: PlannedFault): Promise<NemesisOutcome> {
-    await this.awaitProbe(id);
+    await this.finishProbe(id);
     return this.#perform(id, `stop-${plan.family}`, async () => {
       const outcome = await this.#stop(id);
+      // This may have been the last fault that an overdue fault was waiting for.
       for (const [otherId, { isOverdue }] of this.#active) if (isOverdue) await this.#stop(otherId);
       return outcome;
     });
   }
 
+  /** Runs an injection or a healing, and turns an error into an outcome. */
   async #perform(id: number, f: string, act: () => Promise<NemesisOutcome>): Promise<NemesisOutcome> {
-    this.#disturbOtherProbes(id);
+    this.#excuseOtherProbes(id);
     const activeBefore = [...this.#active.values()];
     this.#attributeLostBytes(activeBefore);
     try {
@@ -146,7 +149,7 @@ export class Nemesis {
       this.#failures.push(`${f} failed: ${messageOf(error)}`);
       return { value: null, error: messageOf(error) };
     } finally {
-      this.#disturbOtherProbes(id);
+      this.#excuseOtherProbes(id);
       this.#attributeLostBytes([...activeBefore, ...this.#active.values()]);
     }
   }
@@ -160,7 +163,7 @@ export class Nemesis {
   maskLacking(): void {
     for (const logged of this.#log.faults) {
       const { family, kind } = logged.record;
-      const lack = findLack(this.#findRequirements(family), kind, this.#options.lacks?.());
+      const lack = findLack(this.#findNeeds(family), kind, this.#options.lacks?.());
       if (lack !== undefined) logged.withdraw({ why: lack });
     }
   }
@@ -171,11 +174,11 @@ export class Nemesis {
     for (const logged of this.#log.faults) {
       const { family, kind, nodes, confirmed, masked } = logged.record;
       if (masked === true || family === PROGRESS) continue;
-      const abilities = requiredAbilities(this.#findRequirements(family), kind);
+      const abilities = requiredAbilities(this.#findNeeds(family), kind);
       const miss = await cluster
         .findMiss?.(abilities, nodes)
         .catch((error: unknown): Miss => ({ why: `what it met is unknown: ${messageOf(error)}` }));
-      // A bypass also explains why a probe has failed.
+      // An unconfirmed fault keeps its probe's evidence, unless the system was seen to get around the fault.
       if (miss !== undefined && (confirmed || miss.isBypassed === true)) logged.withdraw(miss);
     }
   }
@@ -186,11 +189,10 @@ export class Nemesis {
     // Aim.
     const family = this.#families.get(scheduled.plan.family);
     if (family === undefined) return skip(`there is no fault type ${scheduled.plan.family}`);
-    const reasonNotToAim = this.#whyNotAim(scheduled, family);
+    const reasonNotToAim = this.#whyNotAim(scheduled.plan, family);
     if (reasonNotToAim !== undefined) return skip(reasonNotToAim);
-    const aimResult = await family.aim(scheduled.plan, ledger);
-    if (isSkipReason(aimResult)) return skip(aimResult);
-    const fault = aimResult;
+    const fault = await family.aim(scheduled.plan, ledger);
+    if (isSkipReason(fault)) return skip(fault);
     const reasonNotToInject = this.#whyNotInject(scheduled.plan, fault);
     if (reasonNotToInject !== undefined) return skip(reasonNotToInject);
 
@@ -212,18 +214,16 @@ export class Nemesis {
     const probing = this.#confirm(scheduled.id, active, hadOtherCrashes);
     active.probing = probing;
     const mayGoOn = probesAside === true && family.name !== PROGRESS;
-    // The simulator's record confirms most faults at once.
+    // Most simulated probes end without any time passing. The race lets the entry of such a fault show the result.
     await (mayGoOn ? Promise.race([probing, time.sleep(0)]) : probing);
-    if (!this.#runningProbes.has(scheduled.id))
-      return { value: `${fault.description} (${describeConfirmation(logged.record)})` };
-    active.hadBackgroundProbe = true;
-    return { value: `${fault.description} (injected)` };
+    active.hadBackgroundProbe = this.#runningProbes.has(scheduled.id);
+    const status = active.hadBackgroundProbe ? 'injected' : describeConfirmation(logged.record);
+    return { value: `${fault.description} (${status})` };
   }
 
   /** Returns a reason to skip the fault whichever nodes it would hit, or undefined if there is none. */
-  #whyNotAim(scheduled: PlannedFault, family: KnownFamily): string | undefined {
+  #whyNotAim({ kind }: FaultPlan, family: KnownFamily): string | undefined {
     const { isSingleNode, lacks } = this.#options;
-    const { kind } = scheduled.plan;
     if (isSingleNode?.() === true && needsPeers(family, kind)) return 'this fault needs at least two nodes';
     return findLack(family, kind, lacks?.());
   }
@@ -246,13 +246,10 @@ export class Nemesis {
     });
     const start = this.#options.time.now();
     const fields = { family: family.name, kind: plan.kind, description, nodes, ...optionalFields, start };
-    const active: ActiveFault = {
-      fault,
-      logged: this.#log.add(fields, fault.named ?? plan),
-      isOverdue: false,
-    };
+    const logged = this.#log.add(fields, fault.named ?? plan);
+    const active: ActiveFault = { fault, logged, isOverdue: false };
     this.#active.set(id, active);
-    active.logged.publish();
+    logged.publish();
     return active;
   }
 
@@ -262,8 +259,8 @@ export class Nemesis {
    */
   #watchForOtherCrashes(fault: Fault): () => boolean {
     const { ledger } = this.#options;
-    const upheavalsBefore = ledger.upheavals();
-    return () => fault.effect?.stops !== true && ledger.upheavals() > upheavalsBefore;
+    const crashesBefore = ledger.upheavals();
+    return () => fault.effect?.stops !== true && ledger.upheavals() > crashesBefore;
   }
 
   async #confirm(id: number, active: ActiveFault, hadOtherCrashes: () => boolean): Promise<void> {
@@ -279,7 +276,7 @@ export class Nemesis {
   }
 
   /** The nemesis is acting on the fault with this id, which excuses a failure of any other fault's running probe. */
-  #disturbOtherProbes(id: number): void {
+  #excuseOtherProbes(id: number): void {
     for (const [probedId, running] of this.#runningProbes)
       if (probedId !== id) running.hadOtherOperations = true;
   }
@@ -316,11 +313,11 @@ export class Nemesis {
   }
 
   #killsNodes({ family, kind }: Pick<FaultPlan, 'family' | 'kind'>): boolean {
-    const abilities = requiredAbilities(this.#findRequirements(family), kind);
+    const abilities = requiredAbilities(this.#findNeeds(family), kind);
     return abilities.some((ability) => FATAL_ABILITIES.includes(ability));
   }
 
-  #findRequirements(familyName: string): Pick<FaultFamily, 'needs' | 'explicit'> {
+  #findNeeds(familyName: string): Pick<FaultFamily, 'needs' | 'explicit'> {
     return this.#families.get(familyName) ?? { needs: [] };
   }
 }
@@ -353,6 +350,7 @@ function describeHealing({ fault, logged, hadBackgroundProbe }: ActiveFault, pro
   // If the history's entry for the start could not show the fault's confirmation, the entry for the end does.
   const wasConfirmedLater = isArmed(fault) || hadBackgroundProbe === true;
   const earlierEvidence = wasConfirmedLater ? `; before that, ${logged.record.evidence}` : '';
+  // Only an injection can be masked, so the healing's `masked` is left out.
   const confirmation = describeConfirmation({ confirmed: probe.confirmed, evidence: probe.evidence });
   return `healed: ${fault.description} (${confirmation}${earlierEvidence})`;
 }

@@ -11,6 +11,8 @@ import type { Condition, Rejoin, Script, ScriptedFault, Series, Work } from './s
 const injected = ({ id }: ScheduledFault): Condition => ({ for: 'injected', id });
 const healed = ({ id }: ScheduledFault): Condition => ({ for: 'healed', id });
 const at = (atMs: number): Condition => ({ for: 'time', atMs });
+const delay = (ms: number, failovers: number): Condition => ({ for: 'delay', ms, failovers });
+const SERVING: Condition = { for: 'service' };
 
 /** @param probesAside whether the nemesis goes on with other faults while it confirms one */
 export function compileSchedule(schedule: readonly ScheduledFault[], probesAside: boolean): Script {
@@ -22,7 +24,8 @@ export function compileSchedule(schedule: readonly ScheduledFault[], probesAside
     const start = index === 0 ? [at(fault.start)] : [injected(timed[index - 1]), at(fault.start)];
     // A slow injection or probe delays a healing, and two minorities that then overlap may add up to a majority.
     const previous = probesAside ? latestByFamily.get(plan.family) : timed[index - 1];
-    if (previous && previous.end < fault.start && !previous.until) start.push(healed(previous));
+    const isPlannedAfter = previous !== undefined && previous.end < fault.start && !previous.until;
+    if (isPlannedAfter) start.push(healed(previous));
     latestByFamily.set(plan.family, fault);
     const end = [at(fault.end)];
     // A fault that begins just when this one ends comes first, so that no gap lies between the two.
@@ -68,92 +71,115 @@ const REJOIN = { changesMax: 6, ms: { low: 20, high: 1000 }, victimChance: 0.25 
 const STEP_DOWN_FAILOVERS = 0.5;
 
 /**
- * A fault with `keepsLength` lasts `end - start` milliseconds. Any other fault is healed by the first step whose
- * `start` is at or after its `end`, once that step's faults are injected, so that the cluster has no moment to recover.
- * A step with such a fault, or one that such a fault outlasts, is an *attack*, and waits for the other nodes to take
- * over.
+ * A *timed* fault, which has `keepsLength`, lasts `end - start` milliseconds. Any other fault is an *attack*. An attack
+ * is healed by the first step whose `start` is at or after its `end`, once that step's faults are injected, so that the
+ * cluster has no moment to recover.
  */
+interface Step {
+  readonly faults: readonly ScheduledFault[];
+  readonly timed: readonly ScheduledFault[];
+  /** The attacks of earlier steps that this step heals. */
+  readonly expired: readonly ScheduledFault[];
+  /** The attacks, of this step or an earlier one, that a later step heals. The other nodes must take over from them. */
+  readonly lasting: readonly ScheduledFault[];
+  readonly needsAllNodes: boolean;
+}
+
+/** The order of the random draws, here and in the functions that get `random`, decides what a seed gives. */
 export function compileSteps(
   schedule: readonly ScheduledFault[],
   given: StepSettings,
   pacing: Pacing,
 ): Script {
   const settings = { ...given, ...pacing.steps };
-  const hasAttacks = schedule.some(({ keepsLength }) => !keepsLength);
+  const hasAttacks = schedule.some(isAttack);
   const endConditions = new Map<ScheduledFault, Condition[]>();
   const startConditions = new Map<ScheduledFault, Condition[]>();
-  let sincePreviousStep: Condition[] = [{ for: 'service' }, { for: 'exercise' }];
-  let lasting: ScheduledFault[] = [];
-  // The order of the random draws in this loop decides what a seed gives.
-  for (const [index, step] of groupSteps(schedule).entries()) {
-    const [first] = step;
+  let sincePreviousStep: Condition[] = [SERVING, { for: 'exercise' }];
+  for (const [index, step] of listSteps(schedule).entries()) {
+    const { faults, timed, expired, lasting, needsAllNodes } = step;
+    const [first] = faults;
     const seed = `${settings.seed}/${first.start % (settings.periodMs ?? Infinity)}`;
     const random = createRandom(seed);
-    const allInjected = injected(step[step.length - 1]);
-    const attacks = step.filter(({ keepsLength }) => !keepsLength);
-    const timed = step.filter(({ keepsLength }) => keepsLength);
-    const expired = lasting.filter(({ end }) => end <= first.start);
-    lasting = [...attacks, ...lasting.filter(({ end }) => end > first.start)];
-    const isAttack = lasting.length > 0;
-    // A timed step waits for the previous victim, whose absence would hide the step's effect. The exception is an
-    // instant restart of all nodes, which does most damage while that victim is behind.
-    const needsAllNodes =
-      !isAttack && step.some(({ start, end, keepsNodes }) => keepsNodes === true || end > start);
     const leadMs = random.chance(HEAD_START.share) ? logBetween(random, HEAD_START.ms) : 0;
     const updateLeadMs = random.chance(UPDATE_SHARE) ? leadMs : undefined;
     const isRequired = index < (settings.stepsMin ?? 0);
     const rejoin = drawRejoin(expired, settings, random.fork('rejoin'));
     const turn: Condition = { for: 'turn', seed, isRequired, needsAllNodes, updateLeadMs, rejoin };
     startConditions.set(first, [...sincePreviousStep, turn]);
-    for (const [before, fault] of step.slice(1).entries())
-      startConditions.set(fault, [injected(step[before])]);
+    for (let i = 1; i < faults.length; i++) startConditions.set(faults[i], [injected(faults[i - 1])]);
 
-    const overlap = random.chance(settings.overlapShare) ? logBetween(random, OVERLAP_FAILOVERS) : 0;
-    for (const fault of expired)
-      endConditions.set(fault, [allInjected, { for: 'delay', ms: 0, failovers: overlap }]);
-    for (const fault of timed) {
-      const ms = fault.end - fault.start;
-      const isOutage = needsAllNodes && fault.keepsNodes !== true && ms > 0;
-      endConditions.set(fault, [
-        allInjected,
-        { for: 'delay', ms, failovers: isOutage ? STEP_DOWN_FAILOVERS : 0 },
-      ]);
+    const overlapFailovers = random.chance(settings.overlapShare) ? logBetween(random, OVERLAP_FAILOVERS) : 0;
+    for (const fault of expired) endConditions.set(fault, [allInjected(step), delay(0, overlapFailovers)]);
+    for (const fault of timed) endConditions.set(fault, [allInjected(step), timedDelay(fault, step)]);
+
+    const allowsBulk = lasting.length > 0 || !hasAttacks;
+    const leavesVictimBehind = first.start === settings.longStep;
+    const work: Work = { ...drawWork(settings, pacing, allowsBulk, random), leavesVictimBehind };
+    if (lasting.length === 0) {
+      sincePreviousStep = listWaitsAfterTimedStep(step, work);
+      continue;
     }
-
-    const work: Condition = {
-      ...drawWork(settings, pacing, isAttack || !hasAttacks, random),
-      leavesVictimBehind: first.start === settings.longStep,
-    };
     const survival: Condition = {
       for: 'survival',
       seed,
-      mainId: attacks.at(0)?.id,
+      mainId: faults.find(isAttack)?.id,
       ids: lasting.map(({ id }) => id),
       limitFailovers: logBetween(random, pacing.limitFailovers),
       syncsMax: random.chance(settings.earlyShare) ? 1 + random.int(EARLY_SYNCS_MAX) : Infinity,
     };
-    const healedAtOnce = [
-      ...(overlap > 0 ? [] : expired),
-      ...timed.filter(({ start, end }) => end === start),
-    ];
-    const timedHealed = timed.map(healed);
-    const serving: Condition = { for: 'service' };
-    const ready: Condition = { for: 'all-nodes-ready' };
-    if (isAttack) {
-      // The first poll for an update is best sent when restarted nodes listen. A failover is timed from its fault.
-      const restarted = healedAtOnce.map(healed);
-      const waits = pacing.takeover === 'update' ? [...restarted, survival] : [survival, ...restarted];
-      sincePreviousStep = [allInjected, ...waits, work];
-    } else if (first.keepsNodes === true) sincePreviousStep = [...timedHealed, ready, serving, work];
-    // This step may have stopped the service, and the clients should be at work as soon as it returns.
-    else sincePreviousStep = [...timedHealed, serving, work, ready];
+    const instant = timed.filter(({ start, end }) => end === start);
+    const restarts = (overlapFailovers > 0 ? instant : [...expired, ...instant]).map(healed);
+    // The first poll for an update is best sent when restarted nodes listen. A failover is timed from its fault.
+    const waits = pacing.takeover === 'update' ? [...restarts, survival] : [survival, ...restarts];
+    sincePreviousStep = [allInjected(step), ...waits, work];
   }
   const faults = [...startConditions].map(([fault, start]): ScriptedFault => {
     const { id, plan, keepsNodes, keepsLength } = fault;
     const aim = keepsNodes === true ? undefined : ({ at: 'victim' } as const);
+    // An attack that no step heals lasts until the script ends.
     return { id, plan, aim, start, end: endConditions.get(fault) ?? [at(Infinity)], stopsClock: keepsLength };
   });
   return { faults, end: sincePreviousStep };
+}
+
+const isAttack = ({ keepsLength }: ScheduledFault): boolean => keepsLength !== true;
+const allInjected = ({ faults }: Step): Condition => injected(faults[faults.length - 1]);
+
+function listSteps(schedule: readonly ScheduledFault[]): Step[] {
+  const steps: Step[] = [];
+  for (const faults of groupSteps(schedule)) {
+    const earlier = steps.at(-1)?.lasting ?? [];
+    const expired = earlier.filter(({ end }) => end <= faults[0].start);
+    const lasting = [...faults.filter(isAttack), ...earlier.filter((fault) => !expired.includes(fault))];
+    // A timed step waits for the previous victim, whose absence would hide the step's effect. The exception is an
+    // instant restart of all nodes, which does most damage while that victim is behind.
+    const isInstantRestart = faults.every(
+      ({ start, end, keepsNodes }) => keepsNodes !== true && end <= start,
+    );
+    const needsAllNodes = lasting.length === 0 && !isInstantRestart;
+    steps.push({
+      faults,
+      timed: faults.filter((fault) => !isAttack(fault)),
+      expired,
+      lasting,
+      needsAllNodes,
+    });
+  }
+  return steps;
+}
+
+/** A timed fault that takes nodes from a whole cluster lasts at least until a leader without a majority steps down. */
+function timedDelay({ start, end, keepsNodes }: ScheduledFault, { needsAllNodes }: Step): Condition {
+  const isOutage = needsAllNodes && keepsNodes !== true && end > start;
+  return delay(end - start, isOutage ? STEP_DOWN_FAILOVERS : 0);
+}
+
+function listWaitsAfterTimedStep({ faults, timed }: Step, work: Work): Condition[] {
+  const ready: Condition = { for: 'all-nodes-ready' };
+  if (faults[0].keepsNodes === true) return [...timed.map(healed), ready, SERVING, work];
+  // This step may have stopped the service, and the clients should be at work as soon as it returns.
+  return [...timed.map(healed), SERVING, work, ready];
 }
 
 function drawRejoin(
@@ -170,6 +196,7 @@ function drawRejoin(
   };
 }
 
+/** *Bulk* work is a long series of writes. With a *lag*, the series is so long that the victim needs a snapshot. */
 function drawWork(settings: StepSettings, pacing: Pacing, allowsBulk: boolean, random: Random): Work {
   const lag = random.fork('lag');
   const isLag = lag.chance(settings.lagShare ?? 0);

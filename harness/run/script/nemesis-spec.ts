@@ -29,12 +29,10 @@ export function filterKinds(
   parts: readonly NemesisPart[],
   isWanted: (family: FaultFamily, kind: string, kindIndex: number) => boolean,
 ): NemesisPart[] {
-  return parts
-    .map(({ family, kinds }) => ({
-      family,
-      kinds: kinds.filter((kind, index) => isWanted(family, kind, index)),
-    }))
-    .filter(({ kinds }) => kinds.length > 0);
+  return parts.flatMap(({ family, kinds }) => {
+    const wanted = kinds.filter((kind, index) => isWanted(family, kind, index));
+    return wanted.length === 0 ? [] : { family, kinds: wanted };
+  });
 }
 
 export interface FaultEnvironment {
@@ -97,11 +95,9 @@ export function listUsableFamilies(
   { abilities }: Pick<Runtime, 'abilities'>,
   target?: Pick<Target, 'membership' | 'system'>,
 ): FaultFamily[] {
-  return families.filter(
-    (family) =>
-      supportedKinds(family, abilities).length > 0 &&
-      (target === undefined || findTargetObstacle(family, target) === undefined),
-  );
+  return families
+    .filter((family) => supportedKinds(family, abilities).length > 0)
+    .filter((family) => target === undefined || findTargetObstacle(family, target) === undefined);
 }
 
 /** Why the target cannot get faults of this family on any runtime, as words that follow its name, or undefined. */
@@ -150,12 +146,9 @@ export function requireSupported(
   if (obstacle !== undefined) throw new UsageError(`${where}: ${target?.name ?? ''} ${obstacle}`);
   const lack = describeLack(family, kind, environment);
   if (lack === undefined) return;
-  const otherKinds = supportedKinds(family, runtime.abilities).map(
-    (supported) => `${family.name}:${supported}`,
-  );
-  const otherFamilies = listUsableFamilies(families, runtime, target)
-    .map(({ name }) => name)
-    .filter((name) => name !== family.name);
+  const otherKinds = supportedKinds(family, runtime.abilities).map((other) => `${family.name}:${other}`);
+  const usableNames = listUsableFamilies(families, runtime, target).map(({ name }) => name);
+  const otherFamilies = usableNames.filter((name) => name !== family.name);
   const alternatives = [...otherKinds, ...otherFamilies].join(', ') || 'no fault at all';
   const place = target === undefined ? 'here' : `to ${target.name}`;
   throw new UsageError(
@@ -171,6 +164,7 @@ function describeLack(family: FaultFamily, kind: string, { runtime }: FaultEnvir
   return missing.length === 0 ? undefined : [missing.join(', '), ...hints].join('; ');
 }
 
+/** Why no fault of this family can take effect in this environment. Undefined if some can. */
 export function explainImpossible(family: FaultFamily, environment: FaultEnvironment): string | undefined {
   const { runtime, target, nodes } = environment;
   const obstacle = target && findTargetObstacle(family, target);
@@ -197,9 +191,7 @@ export function listFamilyNames(text: string): string[] {
   return text.split(',').map((part) => part.split(':', 1)[0] ?? '');
 }
 
-/**
- * `none` gives no part. An empty text is refused, so that an unset shell variable cannot give a pass without faults.
- */
+/** `none` gives no part. An empty text is refused, so that an unset shell variable cannot pass without faults. */
 export function parseNemesis(text: string, environment: FaultEnvironment): NemesisPart[] {
   if (text === 'none') return [];
   if (text.trim() === '')
@@ -207,12 +199,9 @@ export function parseNemesis(text: string, environment: FaultEnvironment): Nemes
   const parts = text.split(',').map((partText) => parsePart(partText, environment));
   const names = parts.map((part) => part.family.name);
   const duplicate = names.find((name, index) => names.indexOf(name) !== index);
-  if (duplicate !== undefined) {
-    throw new UsageError(
-      `--nemesis: ${duplicate} is listed twice; join its kinds with "+", as in ${duplicate}:a+b`,
-    );
-  }
-  return parts;
+  if (duplicate === undefined) return parts;
+  const remedy = `join its kinds with "+", as in ${duplicate}:a+b`;
+  throw new UsageError(`--nemesis: ${duplicate} is listed twice; ${remedy}`);
 }
 
 /** Matches each `family:kind` that is aimed at the leader, such as `kill:leader` and all kinds of `hunt`. */
@@ -240,12 +229,8 @@ function parsePart(partText: string, environment: FaultEnvironment): NemesisPart
 function listDefaultKinds(family: FaultFamily, environment: FaultEnvironment): readonly string[] {
   const kinds = supportedKinds(family, environment.runtime.abilities);
   // If no kind is supported, the family's first kind gives the error message.
-  requireSupported(
-    `--nemesis ${family.name}`,
-    family,
-    kinds.at(0) ?? Object.keys(family.kinds)[0],
-    environment,
-  );
+  const firstKind = kinds.at(0) ?? Object.keys(family.kinds)[0];
+  requireSupported(`--nemesis ${family.name}`, family, firstKind, environment);
   const useful = listUsefulKinds(family, environment);
   // If no kind is useful, all kinds stay, so that the nemesis skips each fault and says why.
   return useful.length > 0 ? useful : kinds;
@@ -253,10 +238,9 @@ function listDefaultKinds(family: FaultFamily, environment: FaultEnvironment): r
 
 /** The abilities that the runtime must prepare for these faults, including the optional abilities. */
 export function collectAbilities(parts: readonly NemesisPart[]): Set<Ability> {
-  const needed = parts.flatMap(({ family, kinds }) =>
-    kinds.flatMap((kind) => requiredAbilities(family, kind)),
-  );
-  return new Set([...needed, ...parts.flatMap(({ family }) => family.uses ?? [])]);
+  const listNeeded = ({ family, kinds }: NemesisPart): Ability[] =>
+    kinds.flatMap((kind) => requiredAbilities(family, kind));
+  return new Set([...parts.flatMap(listNeeded), ...parts.flatMap(({ family }) => family.uses ?? [])]);
 }
 
 export function countSpareNodes(parts: readonly NemesisPart[]): number {

@@ -99,18 +99,16 @@ function validateFault(where: string, given: GivenFault, environment: ScheduleEn
   const family = findFamily(`${where}.family`, given.family, environment);
   requireKind(`${where}.kind`, family, formatKind(given), environment);
   requireSupported(where, family, given.kind, environment);
-  if ((given.start ?? 0) >= environment.timeLimitMs)
-    throw new UsageError(
-      `${where}.start: must be before the end of the test at ${environment.timeLimitMs} ms (--time-limit)`,
-    );
+  const { nodes, timeLimitMs: endMs } = environment;
+  if ((given.start ?? 0) >= endMs)
+    throw new UsageError(`${where}.start: must be before the end of the test at ${endMs} ms (--time-limit)`);
   if (given.trigger !== undefined && 'point' in given.trigger) {
     const { node = 'leader' } = given.trigger;
-    if (node !== 'leader' && !environment.nodes.includes(node))
-      throw new UsageError(
-        `${where}.trigger.node: expected "leader" or one of ${environment.nodes.join(', ')}, got "${node}"`,
-      );
+    const expected = `"leader" or one of ${nodes.join(', ')}`;
+    if (node !== 'leader' && !nodes.includes(node))
+      throw new UsageError(`${where}.trigger.node: expected ${expected}, got "${node}"`);
   }
-  validateParameters(`${where}.parameters`, given, family, environment.nodes);
+  validateParameters(`${where}.parameters`, given, family, nodes);
 }
 
 const formatKind = ({ kind, aim }: GivenFault): string => (aim === undefined ? kind : `${kind}@${aim}`);
@@ -129,18 +127,17 @@ function validateParameters(
   const plan = family.plan(kind, nodes, createRandom('form'), aim);
   const defaults = findDefaults(family, plan.parameters, parameters);
   const example = `example parameters for this fault type: ${JSON.stringify(plan.parameters)}`;
-  if (describeJsonType(parameters) !== describeJsonType(defaults))
-    throw new UsageError(
-      `${where}: expected ${describeJsonType(defaults)}, got ${describeJsonType(parameters)}; ${example}`,
-    );
+  const assertSameType = (field: string, value: Json, defaultValue: Json): void => {
+    const expected = describeJsonType(defaultValue);
+    const got = describeJsonType(value);
+    if (got !== expected) throw new UsageError(`${field}: expected ${expected}, got ${got}; ${example}`);
+  };
+  assertSameType(where, parameters, defaults);
   for (const [name, value] of isJsonObject(parameters) ? Object.entries(parameters) : []) {
     const defaultValue = (defaults as Partial<JsonObject>)[name];
     if (defaultValue === undefined)
       throw new UsageError(`${where}.${name}: there is no such parameter; ${example}`);
-    if (describeJsonType(value) !== describeJsonType(defaultValue))
-      throw new UsageError(
-        `${where}.${name}: expected ${describeJsonType(defaultValue)}, got ${describeJsonType(value)}; ${example}`,
-      );
+    assertSameType(`${where}.${name}`, value, defaultValue);
   }
   const problem = family.parametersProblem?.(kind, mergeParameters(defaults, parameters));
   if (problem !== undefined) throw new UsageError(`${where}${problem}; ${example}`);

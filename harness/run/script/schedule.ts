@@ -163,12 +163,8 @@ export interface ScheduleTimes {
 /** All faults are generated before the run begins. Throws a UsageError if there would be too many. */
 export function assertFaultCountWithinLimit(parts: readonly NemesisPart[], times: ScheduleTimes): void {
   const count = parts.length === 0 ? 0 : Math.round((parts.length * times.limitMs) / times.intervalMs);
-  withinLimit(
-    LIMITS.faults,
-    '--time-limit',
-    count,
-    `about ${formatCount(count)}; use a shorter run, or a longer interval between faults`,
-  );
+  const advice = `about ${formatCount(count)}; use a shorter run, or a longer interval between faults`;
+  withinLimit(LIMITS.faults, '--time-limit', count, advice);
 }
 
 export function generateSchedule(
@@ -237,6 +233,7 @@ export function createDealer<Card>(deck: readonly Card[], random: Random): () =>
   };
 }
 
+/** The faults with the same start form one step. The steps are in the order of their starts. */
 export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[][] {
   return [...Map.groupBy(schedule, ({ start }) => start).values()].sort(([a], [b]) => a.start - b.start);
 }

@@ -53,18 +53,20 @@ interface Layout {
   readonly order: readonly Exclude<FaultClass, 'long'>[];
   /** The time before a long fault in which instances restart and workers catch up, so it meets a system at rest. */
   readonly quietMs: number;
+  /**
+   * Whether the last round's faults of connections keep their length. One that waits for a commit can outlast its slot,
+   * and the next would be healed at once. Elsewhere, the delay would move later rounds or a device's time offline.
+   */
+  readonly keepsLastLengths: boolean;
   /** The length of the long fault, from its family's range. Undefined if the round is too short for one. */
-  readonly pickLongMs: (
-    range: readonly [number, number],
-    roundMs: number,
-    random: Random,
-  ) => number | undefined;
+  pickLongMs(range: readonly [number, number], roundMs: number, random: Random): number | undefined;
 }
 
 const INSTANCES: Layout = {
   countRounds: (lengthMs) => Math.round(lengthMs / ROUND_MS),
   order: ['ofConnections', 'ofNodes'],
   quietMs: 2500,
+  keepsLastLengths: true,
   pickLongMs([minMs, maxMs], roundMs, random) {
     const availableMs = roundMs - REST_OF_ROUND_MS_MIN;
     return availableMs < minMs ? undefined : random.between(minMs, Math.min(maxMs, availableMs));
@@ -76,6 +78,7 @@ const DEVICES: Layout = {
   countRounds: (lengthMs) => Math.floor(lengthMs / DEVICE_ROUND_MS),
   order: ['ofNodes', 'ofConnections'],
   quietMs: 0,
+  keepsLastLengths: false,
   pickLongMs: (range, roundMs, random) => Math.min(random.between(...range), OFFLINE_SHARE * roundMs),
 };
 
@@ -111,37 +114,32 @@ function generateRounds(
     deal: createFaultDealer([part], nodes, random.fork(part.family.name)),
   }));
 
-  const placeLongFault = ({ start, end }: Span): TimedFault[] => {
-    if (select('long').length === 0) return [];
+  const placeLongFault = ({ start, end }: Span): TimedFault | undefined => {
+    if (select('long').length === 0) return undefined;
     const plan = dealLong();
     const range = parts.find(({ family }) => family.name === plan.family)?.family.lastsMs;
     const lastsMs = Math.round((range && layout.pickLongMs(range, end - start, random)) ?? 0);
-    return lastsMs > 0 ? [{ start: end - lastsMs, end, plan }] : [];
+    return lastsMs > 0 ? { start: end - lastsMs, end, plan } : undefined;
   };
   const rounds = divide({ start: startMs, end: limitMs }, Math.max(1, layout.countRounds(limitMs - startMs)));
   const faults = rounds.flatMap((round) => {
     const long = placeLongFault(round);
-    const end = long.length === 0 ? round.end : long[0].start - layout.quietMs;
-    // A fault that waits for a commit can outlast its slot, and the next faults would then be healed at once. In the
-    // last round they keep their length instead. Earlier, that would delay later rounds or a device's time offline.
-    const keepsLength = layout === INSTANCES && round.end === limitMs;
+    const end = long === undefined ? round.end : long.start - layout.quietMs;
+    const keepsLength = layout.keepsLastLengths && round.end === limitMs;
     const stretches = divide({ start: round.start, end }, order.length).flatMap((span, index) => {
       const spanTimes = { startMs: span.start, limitMs: span.end, intervalMs };
       if (order[index] === 'ofNodes') return repeatFaults(dealOfNodes, NODE_RHYTHM, spanTimes, random);
       const placed = connectionDecks.flatMap((deck) => placeConnectionFaults(deck, span, intervalMs, random));
       return keepsLength ? placed.map((fault) => ({ ...fault, keepsLength })) : placed;
     });
-    return [...stretches, ...long];
+    return long === undefined ? stretches : [...stretches, long];
   });
   return numberFaults(faults);
 }
 
 function divide({ start, end }: Span, count: number): Span[] {
   const findStart = (index: number): number => Math.round(start + (index * (end - start)) / count);
-  return Array.from({ length: count }, (_, index) => ({
-    start: findStart(index),
-    end: findStart(index + 1),
-  }));
+  return Array.from({ length: count }, (_, i) => ({ start: findStart(i), end: findStart(i + 1) }));
 }
 
 /** Fills the span with the faults of one family. Even a short span gets each kind of the deck. */

@@ -61,9 +61,8 @@ export function mayOverlap(a: Pick<Access, 'table' | 'picks'>, b: Pick<Access, '
   const hasUnnamedColumn = [a, b].some(({ picks }) => Object.hasOwn(picks, UNNAMED_COLUMN));
   if (haveOneColumnEach && hasUnnamedColumn)
     return mayShareValue(listColumnValues(a.picks), listColumnValues(b.picks));
-  return Object.entries(a.picks).every(([column, values]) =>
-    mayShareValue(values, ownField(b.picks, column) ?? []),
-  );
+  const columns = Object.entries(a.picks);
+  return columns.every(([column, values]) => mayShareValue(values, ownField(b.picks, column) ?? []));
 }
 
 /** An empty list means that the column's value is unknown, so it may equal any value. */
@@ -143,9 +142,8 @@ function listTableUses(
   const [firstAction] = uses.at(0) ?? [];
   // The values that an INSERT has returned, such as a new id, also identify its row.
   const returned = isSql && firstAction === 'insert' ? reply.values : undefined;
-  const rowPicks = returned
-    ? { ...picks, [UNNAMED_COLUMN]: [...(ownField(picks, UNNAMED_COLUMN) ?? []), ...returned] }
-    : picks;
+  const unnamedValues = ownField(picks, UNNAMED_COLUMN) ?? [];
+  const rowPicks = returned ? { ...picks, [UNNAMED_COLUMN]: [...unnamedValues, ...returned] } : picks;
   const shared = { picks: rowPicks, sets, reply };
   return uses.flatMap(([action, name]) => {
     // A `request` is a call to an HTTP service.

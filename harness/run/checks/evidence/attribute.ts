@@ -71,10 +71,7 @@ function guessOperations(statements: readonly MutableStatement[], calls: readonl
   const withSingleCandidate: MutableStatement[] = [];
   let hasBackgroundWork = false;
   for (const transaction of groupTransactions(statements)) {
-    const candidates = openCalls.listCandidates(
-      transaction[0].time,
-      transaction[transaction.length - 1].time,
-    );
+    const candidates = openCalls.advanceTo(transaction[0].time, transaction[transaction.length - 1].time);
     const traced = transaction.find(({ isGuess }) => !isGuess);
     let isBackgroundWork: boolean;
     if (traced === undefined) {
@@ -115,7 +112,7 @@ class OpenCalls {
   }
 
   /** Returns the calls that are open during this whole period. `startNs` must not decrease from one use to the next. */
-  listCandidates(startNs: number, endNs: number): Candidate[] {
+  advanceTo(startNs: number, endNs: number): Candidate[] {
     for (; this.#begunCount < this.#calls.length; this.#begunCount++) {
       const call = this.#calls[this.#begunCount];
       if (!hasBegun(call, startNs)) break;
@@ -178,11 +175,10 @@ export function groupTransactions<Statement extends Pick<SavedStatement, 'to' | 
   for (const statement of statements) {
     const connection = connectionKey(statement);
     const continued = statement.continues ? latestByConnection.get(connection) : undefined;
-    if (continued === undefined) {
-      const transaction = [statement];
-      transactions.push(transaction);
-      latestByConnection.set(connection, transaction);
-    } else continued.push(statement);
+    const transaction = continued ?? [];
+    transaction.push(statement);
+    latestByConnection.set(connection, transaction);
+    if (continued === undefined) transactions.push(transaction);
   }
   return transactions;
 }

@@ -26,6 +26,11 @@ import { type Culprits, type Blame, describeCulprits } from './describe-culprits
  * for suspects, so that the earliest suspects have rivals too.
  */
 const RIVALS_MAX = 2 * SUSPECTS_MAX;
+const REASONS = {
+  lostUpdate: 'They raced. One has overwritten a value that it had not read.',
+  race: 'They raced. One has acted on a read that missed the write of another.',
+  interrupted: 'The work was interrupted, unfinished or repeated.',
+};
 
 /**
  * Returns the writes to blame, or undefined if no suspect has written since the invariant last held.
@@ -50,7 +55,7 @@ export function findCulprits(
   return describeCulprits(chooseBlame({ suspects, recentSuspects, races, violatedNs }), suspects);
 }
 
-interface Findings {
+interface Signs {
   readonly suspects: Suspects;
   /** The suspects since the invariant last held. Not empty. */
   readonly recentSuspects: readonly Access[];
@@ -58,27 +63,16 @@ interface Findings {
   readonly violatedNs: number;
 }
 
-function chooseBlame({ suspects, recentSuspects, races, violatedNs }: Findings): Blame {
+function chooseBlame({ suspects, recentSuspects, races, violatedNs }: Signs): Blame {
   const lostUpdates = races.filter(isLostUpdate);
-  if (lostUpdates.length > 0)
-    return {
-      blamed: listRacingWrites(lostUpdates),
-      reason: 'They raced. One has overwritten a value that it had not read.',
-    };
+  if (lostUpdates.length > 0) return { blamed: listRacingWrites(lostUpdates), reason: REASONS.lostUpdate };
 
   const interrupted = recentSuspects.filter((write) => isInterrupted(write, violatedNs));
   // A race among writes that do not mention the row is weaker evidence than an interrupted request.
   if (races.length > 0 && (suspects.mentionRow || interrupted.length === 0))
-    return {
-      blamed: listRacingWrites(listLastConnectedRaces(races)),
-      reason: 'They raced. One has acted on a read that missed the write of another.',
-    };
-
+    return { blamed: listRacingWrites(listLastConnectedRaces(races)), reason: REASONS.race };
   if (interrupted.length > 0)
-    return {
-      blamed: pickLastWrites(interrupted, suspects),
-      reason: 'The work was interrupted, unfinished or repeated.',
-    };
+    return { blamed: pickLastWrites(interrupted, suspects), reason: REASONS.interrupted };
 
   // Writes with the same text as the last one, such as other increments of a counter, are just as much to blame.
   const lastText = recentSuspects[recentSuspects.length - 1].statement.text;
@@ -101,6 +95,7 @@ function listRacesOfSuspects(
   allWrites: readonly Access[],
   suspects: ReadonlySet<Access>,
 ): readonly Race[] {
+  // In a race, the sender of the `late` write has acted on a read that lacked the `missed` write.
   const hasTwoSuspects = ({ late, missed }: Race): boolean => suspects.has(late) && suspects.has(missed);
   const hasSuspect = ({ late, missed }: Race): boolean => suspects.has(late) || suspects.has(missed);
   // Across tables, one suspect is enough. An orphan row comes from an insert that races with the deletion of its
@@ -111,6 +106,7 @@ function listRacesOfSuspects(
   return prefer(prefer(races, hasTwoSuspects), ({ isSure }) => isSure);
 }
 
+/** The items that pass the test, or all items if none does. */
 function prefer<Item>(items: readonly Item[], test: (item: Item) => boolean): readonly Item[] {
   const passed = items.filter(test);
   return passed.length > 0 ? passed : items;

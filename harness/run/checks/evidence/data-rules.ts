@@ -51,9 +51,8 @@ function findDroppedValue(call: RecordedCall, context: RuleContext): string | un
   // With an argument, as in `cas` or `contains`, the result is not the stored value.
   if (!hasIndex(call, problem.culprit) || invoke.value !== null || response === undefined) return undefined;
   // The function has had to choose, among the responses of several replicas or the values of several keys.
-  const isForSeveralKeys = listCallsWithSameRequest(call, context).some(
-    (other) => !haveSameKey(other.invoke, invoke),
-  );
+  const sameRequestCalls = listCallsWithSameRequest(call, context);
+  const isForSeveralKeys = sameRequestCalls.some((other) => !haveSameKey(other.invoke, invoke));
   if (exchanges.filter(isAccepted).length > 1 || isForSeveralKeys) return undefined;
   // The expected value is the argument of the write that the culprit has missed, or else what the problem states.
   const missedValue = calls.find((otherCall) => hasIndex(otherCall, problem.missed))?.invoke.value;
@@ -71,15 +70,12 @@ function findDroppedValue(call: RecordedCall, context: RuleContext): string | un
 /** The fields in which all calls of a function send their argument. One call is not enough: its key may equal that. */
 function findValueFields(calls: readonly RecordedCall[]): Set<string> {
   const writes = calls.filter(({ invoke, exchanges }) => isWrite(invoke) && exchanges.some(isAccepted));
-  const writesByFunction = Map.groupBy(writes, ({ invoke }) => invoke.f).values();
-  return new Set(
-    writesByFunction.flatMap((group) =>
-      group.map(findFieldsWithArgument).reduce((a, b) => a.intersection(b)),
-    ),
-  );
+  const findCommonFields = (group: RecordedCall[]): Set<string> =>
+    group.map(findFieldsWithArgument).reduce((a, b) => a.intersection(b));
+  const writesByFunction = Map.groupBy(writes, ({ invoke }) => invoke.f);
+  return new Set(writesByFunction.values().flatMap(findCommonFields));
 }
 
-/** Returns the names of the fields in which the call's request bodies have the operation's argument. */
 function findFieldsWithArgument({ invoke, exchanges }: RecordedCall): Set<string> {
   const fields = exchanges.flatMap(({ body = '' }) => listScalars(tryParseJson(body) ?? null));
   return new Set(fields.filter(([, text]) => text === show(invoke.value)).map(([name]) => name));
@@ -87,27 +83,37 @@ function findFieldsWithArgument({ invoke, exchanges }: RecordedCall): Set<string
 
 /** The function leaves its key or its argument out of the request: it sent the same request for different inputs. */
 function findUnsentInput(call: RecordedCall, context: RuleContext): string | undefined {
-  const { invoke } = call;
   const request = findOnlyRequest(call);
   if (request === undefined || hasCustomHeader(request)) return undefined;
+  const unsent = describeUnsentKey(call, request, context) ?? describeUnsentValue(call, request, context);
+  const sent = `${describeRequest(request)} ${request.body ?? ''}`.trimEnd();
+  return unsent && `sent the same request, ${sent}, ${unsent}`;
+}
+
+function describeUnsentKey(call: RecordedCall, request: Exchange, context: RuleContext): string | undefined {
+  const { invoke } = call;
   const sameRequestCalls = listCallsWithSameRequest(call, context);
-  const sent = `sent the same request, ${describeRequest(request)} ${request.body ?? ''}`.trimEnd();
   const callOnOtherKey = sameRequestCalls.find((other) => !haveSameKey(other.invoke, invoke));
+  if (callOnOtherKey === undefined) return undefined;
   // A correct read may fetch all data, and look for its key or its argument in the response.
-  const picksKeyFromResponse =
-    !isWrite(invoke) &&
-    (sameRequestCalls.some(hasKeyInResponse) || haveDifferentResultsForOneResponse(sameRequestCalls));
-  const sendsId = (other: RecordedCall): boolean => sendsIdFromServer(other, request, context);
-  if (callOnOtherKey !== undefined && !picksKeyFromResponse && ![call, callOnOtherKey].some(sendsId)) {
-    const keys = `${showKey(invoke.key ?? null)} and ${showKey(callOnOtherKey.invoke.key ?? null)}`;
-    return `${sent}, for the keys ${keys}. Put the key into the request.`;
-  }
+  if (!isWrite(invoke) && picksFromResponse(sameRequestCalls)) return undefined;
+  if ([call, callOnOtherKey].some((other) => sendsIdFromServer(other, request, context))) return undefined;
+  const keys = `${showKey(invoke.key ?? null)} and ${showKey(callOnOtherKey.invoke.key ?? null)}`;
+  return `for the keys ${keys}. Put the key into the request.`;
+}
+
+function describeUnsentValue(
+  call: RecordedCall,
+  request: Exchange,
+  context: RuleContext,
+): string | undefined {
+  const { invoke } = call;
   if (!isWrite(invoke) || !isMeantForServer(invoke.value, request)) return undefined;
-  const otherValue = sameRequestCalls
+  const otherValue = listCallsWithSameRequest(call, context)
     .map((other) => other.invoke.value)
     .find((value) => isMeantForServer(value, request) && !equal(value, invoke.value));
   if (otherValue === undefined) return undefined;
-  return `${sent}, for the values ${show(invoke.value)} and ${show(otherValue)}. Put the value into the request.`;
+  return `for the values ${show(invoke.value)} and ${show(otherValue)}. Put the value into the request.`;
 }
 
 /** The calls of the same function whose only request is exactly that of `call`, including `call`. */
@@ -122,7 +128,7 @@ function listCallsWithSameRequest(call: RecordedCall, context: RuleContext): Rec
 
 /**
  * Whether the request should have this argument. The fields of an object may be instructions for the client, such as
- * `{ think }` and `{ dies }` for the holder of a lock. So an object counts only if the function has tried to send it.
+ * `{ think }` and `{ dies }` for the holder of a lock. So an object counts only if it was sent as `[object Object]`.
  */
 function isMeantForServer(argument: Json, { path, body }: Exchange): boolean {
   return isJsonObject(argument) ? /object(?: |%20)Object/.test(`${path} ${body}`) : argument !== null;
@@ -139,17 +145,14 @@ function hasKeyInResponse({ invoke: { key = null }, exchanges: [{ response = '' 
  * Whether the request has an id that the server has given to another function for this key, such as a receipt or the id
  * of a lease. The id stands for the key, and a broken server may give it out for two keys.
  */
-function sendsIdFromServer(
-  { invoke }: RecordedCall,
-  { path, body }: Exchange,
-  { calls }: RuleContext,
-): boolean {
+function sendsIdFromServer({ invoke }: RecordedCall, request: Exchange, { calls }: RuleContext): boolean {
   const argument = isJsonObject(invoke.value) ? '' : JSON.stringify(invoke.value);
-  const sentWords = findWords(`${path} ${body}`).difference(findWords(argument));
+  const sentWords = findWords(`${request.path} ${request.body}`).difference(findWords(argument));
   const givesId = (exchange: Exchange): boolean => {
     // A response may repeat a part of its request, which is then not the server's own.
     const candidates = sentWords.difference(findWords(exchange.path ?? ''));
     const texts = listScalars(tryParseJson(exchange.response ?? '') ?? exchange.response ?? null);
+    // An id has a digit, which tells it from words such as "ok".
     return texts.some(([, text]) => /\d/.test(text) && findWords(text).isSubsetOf(candidates));
   };
   return calls
@@ -162,8 +165,9 @@ function findWords(text: string): Set<string> {
   return new Set(text.match(/\w+/g));
 }
 
-/** Whether two of the calls have got the same response, and have returned different results. */
-function haveDifferentResultsForOneResponse(calls: readonly RecordedCall[]): boolean {
+/** Whether a response names its call's key, or two calls have returned different results for the same response. */
+function picksFromResponse(calls: readonly RecordedCall[]): boolean {
+  if (calls.some(hasKeyInResponse)) return true;
   const groups = Map.groupBy(calls, (call) => findOnlyRequest(call)?.response);
   return [...groups.values()].some((group) =>
     group.some(
@@ -188,10 +192,8 @@ function findMissingRequest(call: RecordedCall, context: RuleContext): string | 
 }
 
 /** The function should return data, but has never returned any, as when it reads another path than the writes use. */
-function findBlankResults(
-  { invoke: { f } }: RecordedCall,
-  { calls, signatures }: RuleContext,
-): string | undefined {
+function findBlankResults(call: RecordedCall, { calls, signatures }: RuleContext): string | undefined {
+  const { f } = call.invoke;
   if (!Object.hasOwn(signatures, f) || signatures[f].returns === undefined) return undefined;
   const successes = calls.filter(({ completion }) => completion.type === 'ok');
   const reads = successes.filter(({ invoke }) => invoke.f === f);
@@ -199,13 +201,11 @@ function findBlankResults(
   if (!results.every(isBlank)) return undefined;
   // A key is rightly empty until it has been written.
   const toKey = ({ invoke }: RecordedCall): string => canonical(invoke.key ?? null);
-  const writes = Map.groupBy(
-    successes.filter(({ invoke }) => isWrite(invoke)),
-    toKey,
-  );
+  const writes = successes.filter(({ invoke }) => isWrite(invoke));
+  const writesByKey = Map.groupBy(writes, toKey);
   // A read with an argument, such as `contains`, asks for only that value.
   const followsWrite = (read: RecordedCall): boolean =>
-    (writes.get(toKey(read)) ?? []).some(
+    (writesByKey.get(toKey(read)) ?? []).some(
       ({ invoke, completion }) =>
         completion.index < read.invoke.index &&
         (read.invoke.value === null || equal(read.invoke.value, invoke.value)),

@@ -137,16 +137,17 @@ function findIgnoredField(call: RecordedCall, context: RuleContext): string | un
     .filter((otherCall) => otherCall.completion.type === 'ok')
     .flatMap(listSuccessFields)
     .some(({ name, saysSuccess }) => name === field.name && !saysSuccess);
+  // A success in spite of the field is right if the work was done before.
   const mayBeCorrect = reportedSuccess ? mayFindWorkDone(call) : !isEverFalse;
   if (mayBeCorrect) return undefined;
   const reported = reportedSuccess ? 'reported a success' : 'returned false';
   return `${reported}, but the response has "${field.name}": ${field.saysSuccess}. Return what the response says.`;
 }
 
-/** Returns the fields in which the response to the call's last write says whether the operation has succeeded. */
 function listSuccessFields({ invoke, exchanges }: RecordedCall): { name: string; saysSuccess: boolean }[] {
   const response = tryParseJson(exchanges.findLast(mayHaveWritten)?.response ?? '');
   if (!isJsonObject(response)) return [];
+  // A `cas` must change the data, so there even a `CHANGE_FIELD` tells its success.
   const isAboutSuccess = (name: string): boolean =>
     SUCCESS_FIELD.test(name) && (invoke.f === 'cas' || !CHANGE_FIELD.test(name));
   return Object.entries(response).flatMap(([name, saysSuccess]) =>
@@ -188,11 +189,10 @@ function findFalseRefusal(call: RecordedCall, context: RuleContext): string | un
   if (last === undefined || !isUncertainWrite(last)) return undefined;
   // A transaction has no effect without its commit, which is the last write in each successful call of the function.
   const successes = sampleCalls(call, context).filter(({ completion }) => completion.type === 'ok');
-  const steps = successes.map(({ exchanges }) => exchanges.filter(mayHaveWritten).map(nameRequest));
-  const isBeforeCommit =
-    steps.some((names) => new Set(names).size > 1) &&
-    steps.every((names) => names.at(-1) !== nameRequest(last));
-  if (isBeforeCommit) return undefined;
+  const writeSequences = successes.map(({ exchanges }) => exchanges.filter(mayHaveWritten).map(nameRequest));
+  const usesTransactions = writeSequences.some((names) => new Set(names).size > 1);
+  const mayBeCommit = writeSequences.some((names) => names.at(-1) === nameRequest(last));
+  if (usesTransactions && !mayBeCommit) return undefined;
   return (
     `reported a refusal after ${describeExchange(last)} ${last.response ?? ''}`.trimEnd() +
     '. Such a request may take effect, so throw a Refusal only if the system says that nothing happened.'
@@ -230,10 +230,10 @@ function findUnguardedWrite(call: RecordedCall, context: RuleContext): string | 
       (hasCustomHeader(exchange) || exchange.path?.includes('?') === true || values.length > 1),
   );
   // A function that only passes on its argument does not rely on what it has read.
-  const reliesOnRead = writes.some(({ invoke, values }) =>
-    values.some((value) => !equal(value, invoke.value)),
+  const onlyPassesOn = writes.every(({ invoke, values }) =>
+    values.every((sent) => equal(sent, invoke.value)),
   );
-  if (mayHaveCondition || !reliesOnRead) return undefined;
+  if (mayHaveCondition || onlyPassesOn) return undefined;
   return (
     `sends ${describeRequest(read)} and then ${describeRequest(write)} without a condition, so another client can ` +
     "write in between. Use the system's atomic request."

@@ -61,8 +61,10 @@ export class Audit {
     run.request.observer.phase('checking that every node and every key serves again', 'routine');
     const beganNs = run.time.now();
     await this.#final.readBack(limitMs, this.#nodes);
-    let damage = NO_DAMAGE;
-    if (limitMs !== 0) damage = describeUnread(run, this.#final.listUnread(), this.#nodes, beganNs + 1);
+    // A failure at `beganNs` itself belongs to the final operations, because no simulated time has passed since them.
+    const retriedSinceNs = beganNs + 1;
+    const unread = this.#final.listUnread();
+    let damage = limitMs === 0 ? NO_DAMAGE : describeUnread(run, unread, this.#nodes, retriedSinceNs);
     if (damage.outages.length === 0 && repeatsOperations) damage = await this.#repeatOperations();
     const hadRemoval = run.nemesis.records.length > faultsBefore;
     const result = this.#describeResult(damage);
@@ -75,16 +77,16 @@ export class Audit {
     const wasStopped = this.#run.clientsStopped.aborted;
     const { outages, untried } = wasStopped || damage.outages.length === 0 ? NO_DAMAGE : damage;
     const unread = this.#final.listUnread().map(({ key }): Json => key ?? null);
-    const stuck = new Set(outages.flatMap(({ key }) => (key === undefined ? [] : toKeyId(key))));
-    const otherKeyCount = new Set(untried.map(toKeyId)).difference(stuck).size;
+    const stuckKeys = new Set(outages.flatMap(({ key }) => (key === undefined ? [] : toKeyId(key))));
+    const untriedKeyCount = new Set(untried.map(toKeyId)).difference(stuckKeys).size;
     const { attempts, firstUnrecordedNs } = this.#retries;
     const readKeys = this.#final.reads.values().map(({ invoke }) => toKeyId(invoke.key));
     return {
       ...(wasStopped && { wasStopped }),
       limitMs: this.#plan.limitMs,
       outages: dateOutages(this.#run, outages).slice(0, LISTED_MAX),
-      ...(outages.length > LISTED_MAX && { stuckKeyCount: stuck.size }),
-      ...(otherKeyCount > 0 && stuck.size > 0 && { otherKeyCount }),
+      ...(outages.length > LISTED_MAX && { stuckKeyCount: stuckKeys.size }),
+      ...(untriedKeyCount > 0 && stuckKeys.size > 0 && { otherKeyCount: untriedKeyCount }),
       // Unread keys are listed only if no outage or early stop explains them.
       unread: wasStopped || outages.length > 0 ? [] : unread.slice(0, LISTED_MAX),
       attempts,
@@ -102,7 +104,7 @@ export class Audit {
     const random = createRandom(run.request.plan.seed).fork('audit');
     const unproven = this.#demands.listUnproven(sample, random);
     const finalReads = unproven.filter(({ isFinalRead }) => isFinalRead);
-    const damage = await this.#checkDemands(finalReads, { isRecorded: true });
+    const damage = await this.#checkDemands(finalReads, { areFinalReads: true });
     if (damage.outages.length > 0) return damage;
 
     // A removal takes one or two failovers, which a search cannot afford if even the main phase ran out of time.
@@ -112,37 +114,34 @@ export class Audit {
       const reads = this.#demands.listFinalReads();
       const writes = random.shuffle(this.#demands.listWrites()).slice(0, sample);
       const options = { run, nodes: this.#nodes, reads, writes, retries: this.#retries, limitMs, random };
-      const { minorities, outage } = await makeNodeNecessary(options);
-      this.#servedWithout = minorities;
-      if (outage !== undefined) {
-        const { outages, untried } = describeUnmet(run, outage.unmet);
-        return { outages: outages.map((unmet) => ({ ...unmet, away: outage.away })), untried };
+      const outcome = await makeNodeNecessary(options);
+      if (outcome.kind === 'served') this.#servedWithout = outcome.minorities;
+      if (outcome.kind === 'outage') {
+        const { outages, untried } = describeUnmet(run, outcome.unmet);
+        return { outages: outages.map((outage) => ({ ...outage, away: outcome.away })), untried };
       }
     }
     // If removed nodes have not come back, the healing has reported that already. A repeated write could start a
     // background job, and the history would show that job, but not the write.
     if (!run.isHealthy || run.request.workload.background !== undefined) return NO_DAMAGE;
     const otherDemands = unproven.filter(({ isFinalRead }) => !isFinalRead);
-    return this.#checkDemands(otherDemands, { isRecorded: false });
+    return this.#checkDemands(otherDemands, { areFinalReads: false });
   }
 
   /** The demands are only a sample. If one stays unmet, its operation is tried on all keys, to count the stuck keys. */
-  async #checkDemands(demands: readonly Demand[], { isRecorded }: { isRecorded: boolean }): Promise<Damage> {
+  async #checkDemands(demands: readonly Demand[], group: { areFinalReads: boolean }): Promise<Damage> {
     const run = this.#run;
-    const options = { nodes: this.#nodes, isRecorded };
+    const options = { nodes: this.#nodes, isRecorded: group.areFinalReads };
     const unmet = await this.#retries.retry(demands, { ...options, limitMs: this.#plan.limitMs });
+    // An unmet demand without a failure was not tried in the last round, and so shows nothing.
     const failed = new Map(unmet.entries().filter(([, failure]) => failure !== undefined));
     if (failed.size === 0) return NO_DAMAGE;
     const onOtherKeys = this.#demands
       .listOnOtherKeys([...failed.keys()])
-      .filter(({ isFinalRead = false }) => isFinalRead === isRecorded);
+      .filter(({ isFinalRead = false }) => isFinalRead === group.areFinalReads);
     const deadlineNs = run.time.now() + run.pacing.countingMs * NANOS_PER_MS;
-    const unmetOnOtherKeys = await this.#retries.retry(onOtherKeys, {
-      ...options,
-      limitMs: 0,
-      isExhaustive: true,
-      deadlineNs,
-    });
+    const oneFullRound = { ...options, limitMs: 0, isExhaustive: true, deadlineNs };
+    const unmetOnOtherKeys = await this.#retries.retry(onOtherKeys, oneFullRound);
     const { outages, untried } = describeUnmet(run, new Map([...failed, ...unmetOnOtherKeys]));
     // A key has no demand if the operation has never succeeded on it, but it may be stuck as well.
     return { outages, untried: [...untried, ...this.#demands.listFailingKeys([...failed.keys()])] };
@@ -152,9 +151,7 @@ export class Audit {
     const { cluster, leaders, service } = this.#run;
     const leaderships = this.#run.listLeaders();
     const lastLeader = leaders.listLeading().at(0) ?? leaderships?.at(-1)?.node;
-    const finalReads = this.#final.served.activities
-      .filter(({ isRead }) => isRead)
-      .flatMap(({ keys }) => [...keys]);
+    const finalReads = this.#final.served.activities.flatMap(({ isRead, keys }) => (isRead ? [...keys] : []));
     // A node program may give some nodes a role without clients, so only the nodes that clients have used are listed.
     const nodes = this.#nodes.filter((node) => cluster.system !== undefined || service.nodes.has(node));
     return nodes.map((node) => {

@@ -91,32 +91,30 @@ export class Demands {
   /** The final reads that have succeeded, as demands that any node may serve. */
   listFinalReads(): Demand[] {
     return this.#run.service.activities
-      .flatMap((activity) => this.#listOnKeys(activity))
+      .flatMap((activity) => this.#createDemandsByKey(activity))
       .filter(({ isFinalRead }) => isFinalRead);
   }
 
   /** The repeatable writes that have succeeded, as demands that any node may serve. */
   listWrites(): Demand[] {
-    const writes = this.#run.service.activities.filter(
-      ({ f, isRead }) => !isRead && this.#repeatable.includes(f),
-    );
-    return writes
-      .flatMap((activity) => this.#listOnKeys(activity))
+    return this.#run.service.activities
+      .filter(({ f, isRead }) => !isRead && this.#repeatable.includes(f))
+      .flatMap((activity) => this.#createDemandsByKey(activity))
       .filter(({ tally }) => tally.served !== undefined);
   }
 
   listOnOtherKeys(demands: readonly Demand[]): Demand[] {
     const known = new Set(demands.map(({ tally }) => tally));
-    return listSiblingScopes(demands)
+    return listScopesOnAllKeys(demands)
       .flatMap((scope) => this.#createDemand(scope) ?? [])
       .filter(({ tally }) => !known.has(tally));
   }
 
   /** The keys on which the clients' latest attempt at these operations has failed, although no fault was active. */
   listFailingKeys(demands: readonly Demand[]): KeyTally['key'][] {
-    return listSiblingScopes(demands).flatMap(({ key, tally }) =>
-      tally?.failing?.faultFreeCount ? [key?.key] : [],
-    );
+    return listScopesOnAllKeys(demands)
+      .filter(({ tally }) => (tally?.failing?.faultFreeCount ?? 0) > 0)
+      .map((scope) => scope.key?.key);
   }
 
   /** Demands for the operations that keep failing or have not succeeded since the faults. Optional ones are sampled. */
@@ -133,9 +131,8 @@ export class Demands {
       const priority = findPriority(scope, demand.tally, healedNs);
       if (priority !== undefined) groups[priority].push(demand);
     }
-    const optional = [groups.failedKey, groups.key, groups.keyAtNode].flatMap((group) =>
-      random.shuffle(group),
-    );
+    const { failedKey, key, keyAtNode } = groups;
+    const optional = [failedKey, key, keyAtNode].flatMap((group) => random.shuffle(group));
     return [...groups.required, ...optional.slice(0, sample)];
   }
 
@@ -149,7 +146,7 @@ export class Demands {
     return [...listKeyScopes(activity, undefined), ...atSingleNodes];
   }
 
-  #listOnKeys(activity: Activity): Demand[] {
+  #createDemandsByKey(activity: Activity): Demand[] {
     return listKeyScopes(activity, undefined).flatMap((scope) => this.#createDemand(scope) ?? []);
   }
 
@@ -158,30 +155,28 @@ export class Demands {
     // A node must serve only what it has served before, because each key may have its own nodes.
     if (tally === undefined || (node !== undefined && tally.served === undefined)) return undefined;
     const { served, failing } = tally;
-    const scope = { activity, tally, node };
+    const base = { activity, tally, node };
     // A scope that has only a node uses the final read of the key that the node served last.
-    const finalReads = this.#final.served.activities.find(
-      ({ f, isRead }) => isRead && activity.isRead && f === activity.f,
-    );
-    const finalRead = finalReads?.keys.get(toKeyId((key ?? served)?.key))?.served;
-    if (finalRead !== undefined) return { ...scope, invoke: finalRead, isFinalRead: true };
-    if (served !== undefined && this.#repeatable.includes(activity.f)) return { ...scope, invoke: served };
+    const finalRead = this.#findFinalRead(activity, key === undefined ? served?.key : key.key);
+    if (finalRead !== undefined) return { ...base, invoke: finalRead, isFinalRead: true };
+    if (served !== undefined && this.#repeatable.includes(activity.f)) return { ...base, invoke: served };
     if (failing !== undefined && this.#suggestsDamage(activity, failing, served)) {
       const { invoke, completion } = failing.latest;
       // If the system was unavailable, a read before the update cannot help, and would add a second timeout.
-      const firstReads =
-        activity.isRead || isUnavailable(completion) ? [] : this.#listFinalReadsOfKey(invoke);
-      return {
-        ...scope,
-        invoke,
-        symptom: describeErrorKind(completion),
-        successfulInvoke: served,
-        firstReads,
-      };
+      const needsReads = !activity.isRead && !isUnavailable(completion);
+      const firstReads = needsReads ? this.#listFinalReadsOfKey(invoke) : [];
+      const symptom = describeErrorKind(completion);
+      return { ...base, invoke, symptom, successfulInvoke: served, firstReads };
     }
-    const isTentative =
-      served !== undefined && this.#run.request.workload.repeatable?.includes(activity.f) === true;
-    return isTentative ? { ...scope, invoke: served, isTentative } : undefined;
+    // An operation that the workload lists, but that `#repeatable` lacks, was inherited from another generator.
+    const isInherited = this.#run.request.workload.repeatable?.includes(activity.f) === true;
+    return served !== undefined && isInherited ? { ...base, invoke: served, isTentative: true } : undefined;
+  }
+
+  #findFinalRead({ f, isRead }: Activity, key: Operation['key']): Operation | undefined {
+    if (!isRead) return undefined;
+    const finalReads = this.#final.served.activities.find((other) => other.isRead && other.f === f);
+    return finalReads?.keys.get(toKeyId(key))?.served;
   }
 
   #listFinalReadsOfKey({ key }: Operation): Operation[] {
@@ -202,15 +197,12 @@ export class Demands {
 }
 
 function listKeyScopes(activity: Activity, node: NodeId | undefined): Scope[] {
-  return [...activity.keys.values()].map((key) => ({
-    activity,
-    node,
-    key,
-    tally: node ? key.nodes.get(node) : key,
-  }));
+  const findTally = (key: KeyTally): Tally | undefined => (node ? key.nodes.get(node) : key);
+  return [...activity.keys.values()].map((key) => ({ activity, node, key, tally: findTally(key) }));
 }
 
-function listSiblingScopes(demands: readonly Demand[]): Scope[] {
+/** Widens the demands to all keys, and keeps their operations and nodes. */
+function listScopesOnAllKeys(demands: readonly Demand[]): Scope[] {
   const byScope = Map.groupBy(demands, ({ activity, node }) => `${activity.f} ${activity.isRead} ${node}`);
   return [...byScope.values()].flatMap(([{ activity, node }]) => listKeyScopes(activity, node));
 }

@@ -14,6 +14,7 @@ import type { NodeId } from '../../../node/program.ts';
 import { createGenerator } from '../../operations.ts';
 import { listNodesWithoutClients } from '../../target/target.ts';
 import type { LiveRun } from '../live-run.ts';
+import { UNRECORDED_INDEX } from '../threads.ts';
 
 const DEFAULT_PHASE_MS = 15_000;
 /** A longer timeout for final operations stretches the phase to this many timeouts, so that a read can be retried. */
@@ -32,6 +33,9 @@ export interface UnreadKey {
   /** The latest failure of a final operation on the key. Undefined if none has reached the key. */
   readonly failure: Operation | undefined;
 }
+
+/** In a retry, a client moves to the next of the `nodes` after each failure, which some clients never do unasked. */
+type Pass = { readonly kind: 'first' } | { readonly kind: 'retry'; readonly nodes: readonly NodeId[] };
 
 /** The timeout of one final operation. Undefined if the plan's usual timeout applies. */
 export function findFinalTimeoutMs({ request: { plan }, kind }: LiveRun): number | undefined {
@@ -61,16 +65,17 @@ export class FinalOperations {
         this.#unread.set(id, { key, failure: undefined });
         if (!activity.isRead && successes > 0) this.written.add(id);
       }
-    this.served = run.service.openWindow(({ invoke }) => invoke.index >= 0);
+    this.served = run.service.openWindow(({ invoke }) => invoke.index !== UNRECORDED_INDEX);
   }
 
   /** Returns false if the workload has no final operations. */
   perform(): Promise<boolean> {
     const { plan, workload } = this.#run.request;
     const timeoutsMs = TIMEOUTS_PER_PHASE * (findFinalTimeoutMs(this.#run) ?? 0);
+    const workloadLimitMs = workload.finalLimitMs ?? Math.max(DEFAULT_PHASE_MS, timeoutsMs);
     // The user's timeout overrides a limit of the workload that is too short for it.
-    const limitMs = workload.finalLimitMs ?? Math.max(DEFAULT_PHASE_MS, timeoutsMs);
-    return this.#read([...this.#unread.values()], Math.max(limitMs, plan.finalTimeoutMs ? timeoutsMs : 0));
+    const limitMs = Math.max(workloadLimitMs, plan.finalTimeoutMs ? timeoutsMs : 0);
+    return this.#runPass([...this.#unread.values()], limitMs, { kind: 'first' });
   }
 
   /**
@@ -85,9 +90,8 @@ export class FinalOperations {
       const isRightlyRefused = !isRead(failure) && service.isNormalRefusal(failure);
       return !service.isServed(failure) && !isRightlyRefused;
     };
-    return [...this.#unread].flatMap(([id, unread]) =>
-      this.written.has(id) && isUnread(unread) ? unread : [],
-    );
+    const written = [...this.#unread].filter(([id]) => this.written.has(id));
+    return written.map(([, unread]) => unread).filter(isUnread);
   }
 
   /**
@@ -103,15 +107,17 @@ export class FinalOperations {
       const leftMs = limitMs - (time.now() - begunNs) / NANOS_PER_MS;
       if (unread.length === 0) return;
       const hasUntriedKey = findTriedNs(unread[0]) < begunNs;
-      if (leftMs + (hasUntriedKey ? pacing.countingMs : 0) <= 0) return;
+      const extensionMs = hasUntriedKey ? pacing.countingMs : 0;
+      if (leftMs + extensionMs <= 0) return;
+      // Short passes give each key a turn, even if all clients hang on other keys.
       const takesTurns = unread.length > request.plan.concurrency || leftMs <= 0;
-      await this.#read(unread, takesTurns ? RETRY_MS : leftMs, nodes);
+      await this.#runPass(unread, takesTurns ? RETRY_MS : leftMs, { kind: 'retry', nodes });
       if (!this.#wasOutOfTime && this.listUnread().length > 0) await time.sleep(RETRY_MS, clientsStopped);
     }
   }
 
-  /** @param rotation if present, a client moves to the next of these nodes after each failure */
-  async #read(unread: readonly UnreadKey[], limitMs: number, rotation?: readonly NodeId[]): Promise<boolean> {
+  /** Runs the final generator once, for these keys. Returns false if the workload has none. */
+  async #runPass(unread: readonly UnreadKey[], limitMs: number, pass: Pass): Promise<boolean> {
     const run = this.#run;
     const { workload, target, plan, observer } = run.request;
     const nodes = run.ledger.members();
@@ -123,7 +129,7 @@ export class FinalOperations {
       clientNodes: nodes.filter((node) => !withoutClients.includes(node)),
     });
     if (final === undefined) return false;
-    if (rotation === undefined) observer.phase('running final operations on the healed cluster', 'routine');
+    if (pass.kind === 'first') observer.phase('running final operations on the healed cluster', 'routine');
 
     const timeoutMs = findFinalTimeoutMs(run);
     const timeoutNs = Math.round((timeoutMs ?? plan.operationTimeoutMs) * NANOS_PER_MS);
@@ -132,23 +138,16 @@ export class FinalOperations {
     let pausedUntilNs = 0;
     let failuresInARow = 0;
     const observe = (entry: Operation, thread: number): void => {
-      const { type, key, time, node = run.clients.workers[thread].node } = entry;
-      const id = toKeyId(key);
+      const { type, key, time } = entry;
       this.#hasKeys ||= key !== undefined;
       if (type === 'invoke') return void invocations.set(thread, entry);
-      if (type === 'ok') {
-        this.#addRead(invocations.get(thread) ?? entry, entry.node);
-        // A long run has more keys than any fixed time allows for, so each newly read key grants one more timeout.
-        const wasUnread = this.#unread.delete(id);
-        if (wasUnread && key !== undefined) deadlineNs = Math.max(deadlineNs, time + timeoutNs);
-      } else if (this.#unread.has(id)) this.#unread.set(id, { key, failure: entry });
+      // A long run has more keys than any fixed time allows for, so each newly read key grants one more timeout.
+      const readsNewKey = type === 'ok' && key !== undefined && this.#unread.has(toKeyId(key));
+      if (readsNewKey) deadlineNs = Math.max(deadlineNs, time + timeoutNs);
+      this.#addOutcome(invocations.get(thread) ?? entry, entry);
       failuresInARow = run.service.isServed(entry) ? 0 : failuresInARow + 1;
       if (failuresInARow > BACK_OFF.failures) pausedUntilNs = time + BACK_OFF.pauseNs;
-      // Some clients never change their node after a failure.
-      if (failuresInARow > 0 && rotation !== undefined) {
-        const position = node === undefined ? -1 : rotation.indexOf(node);
-        run.clients.workers[thread].pin(rotation[(position + 1) % rotation.length]);
-      }
+      if (failuresInARow > 0 && pass.kind === 'retry') this.#moveToNextNode(thread, entry, pass.nodes);
     };
     const withBackOff = intercept(final, (inner, context) =>
       context.time < pausedUntilNs ? { until: pausedUntilNs } : inner.next(context),
@@ -161,9 +160,20 @@ export class FinalOperations {
     return true;
   }
 
-  #addRead(invoke: Operation, node: NodeId | undefined): void {
-    if (!isRead(invoke)) return;
-    const id = canonical([invoke.f, invoke.value, invoke.key ?? null]);
-    this.reads.getOrInsert(id, { invoke, nodes: new Set() }).nodes.add(node);
+  #addOutcome(invoke: Operation, completion: Operation): void {
+    const { type, key, node } = completion;
+    const keyId = toKeyId(key);
+    if (type === 'ok') this.#unread.delete(keyId);
+    else if (this.#unread.has(keyId)) this.#unread.set(keyId, { key, failure: completion });
+    if (type !== 'ok' || !isRead(invoke)) return;
+    const readId = canonical([invoke.f, invoke.value, invoke.key ?? null]);
+    this.reads.getOrInsert(readId, { invoke, nodes: new Set() }).nodes.add(node);
+  }
+
+  #moveToNextNode(thread: number, failure: Operation, nodes: readonly NodeId[]): void {
+    const worker = this.#run.clients.workers[thread];
+    const failedNode = failure.node ?? worker.node;
+    const nextIndex = failedNode === undefined ? 0 : nodes.indexOf(failedNode) + 1;
+    worker.pin(nodes[nextIndex % nodes.length]);
   }
 }

@@ -47,20 +47,22 @@ export interface NecessityOptions {
   readonly random: Random;
 }
 
-export interface RemovalOutcome {
-  readonly minorities: readonly (readonly NodeId[])[];
-  /** Present if required demands kept failing while the nodes in `away` were removed. */
-  readonly outage?: { readonly away: readonly NodeId[]; readonly unmet: Unmet };
-}
+export type RemovalOutcome =
+  /** The other nodes have served without each of these minorities. */
+  | { readonly kind: 'served'; readonly minorities: readonly (readonly NodeId[])[] }
+  /** Required demands kept failing while the nodes in `away` were removed. */
+  | { readonly kind: 'outage'; readonly away: readonly NodeId[]; readonly unmet: Unmet }
+  /** No removal took effect, or only demands failed that the system does not have to meet. */
+  | { readonly kind: 'inconclusive' };
 
-/** No removal took effect, or only demands failed that the system does not have to meet. */
-const INCONCLUSIVE: RemovalOutcome = { minorities: [] };
+const INCONCLUSIVE: RemovalOutcome = { kind: 'inconclusive' };
 
 interface RemovalPlan extends NecessityOptions {
   readonly family: FaultFamily;
-  /** All nodes but the necessary node, with the leader first. */
-  readonly removalOrder: readonly NodeId[];
-  readonly minoritySize: number;
+  /** The nodes of the first removal, with the leader first. */
+  readonly minority: readonly NodeId[];
+  /** The nodes that a second removal may take: all others but the necessary node. */
+  readonly spared: readonly NodeId[];
   readonly hasLeader: boolean;
   /** Whether the demand must succeed, because the target claims progress for its operation. */
   readonly isOwed: (demand: Demand) => boolean;
@@ -74,10 +76,8 @@ export async function makeNodeNecessary(options: NecessityOptions): Promise<Remo
   const leaderships = run.listLeaders();
   const hasLeader = leaderships !== undefined;
   // Without a leader, each key may have only a few replicas, and removing two nodes could remove their majority.
-  const minoritySize = Math.min(
-    countMinority(run.request.target, nodes.length),
-    hasLeader ? nodes.length - 1 : 1,
-  );
+  const sizeMax = hasLeader ? nodes.length - 1 : 1;
+  const minoritySize = Math.min(countMinority(run.request.target, nodes.length), sizeMax);
   const family = chooseRemovalFamily(run, random);
   // Faults that always hit the same nodes may have damaged those for good, so the cluster cannot lose any other node.
   const hasDamagedMinority = run.request.schedule.some(sparesSameNodes);
@@ -97,25 +97,16 @@ export async function makeNodeNecessary(options: NecessityOptions): Promise<Remo
     .toSorted((a, b) => measureAbsenceNs(run, b) - measureAbsenceNs(run, a))
     .at(0);
   if (necessaryNode === undefined || measureAbsenceNs(run, necessaryNode) === 0) return INCONCLUSIVE;
-  const removalOrder = [
-    ...nodes.filter((node) => node === leader),
-    ...followers.filter((node) => node !== necessaryNode),
-  ];
-  const mustFailOver = minoritySize === 1 && leader !== undefined && (leaderships?.length ?? 0) > 1;
+  const otherFollowers = followers.filter((node) => node !== necessaryNode);
+  const removalOrder = [...nodes.filter((node) => node === leader), ...otherFollowers];
+  const minority = removalOrder.slice(0, minoritySize);
+  const spared = removalOrder.slice(minoritySize);
+  const hasFailedOverBefore = hasLeader && leaderships.length > 1;
+  const mustFailOver = minoritySize === 1 && leader !== undefined && hasFailedOverBefore;
 
-  const plan = {
-    ...options,
-    family,
-    removalOrder,
-    minoritySize,
-    hasLeader,
-    reads,
-    writes,
-    isOwed,
-    mustFailOver,
-  };
+  const plan = { ...options, family, minority, spared, hasLeader, reads, writes, isOwed, mustFailOver };
   const outcome = await removeMinorities(plan);
-  if (outcome.outage === undefined) return outcome;
+  if (outcome.kind !== 'outage') return outcome;
   // The removal may have come before the system had copied its data again, or had promoted a standby.
   if (!run.isHealthy) return INCONCLUSIVE;
   run.request.observer.phase(`giving the whole cluster ${formatDuration(limitMs)} to restore its redundancy`);
@@ -141,44 +132,46 @@ function measureAbsenceNs({ nemesis }: LiveRun, node: NodeId): number {
   return sum(hits.map(({ start, end = start }) => end - start));
 }
 
-/** Removes the first minority and, if the necessary node has not won the election, then a minority with the winner. */
 async function removeMinorities(plan: RemovalPlan): Promise<RemovalOutcome> {
-  const { run, family, removalOrder, minoritySize, hasLeader, reads, writes, retries } = plan;
-  const testWithout = async (
-    away: readonly NodeId[],
-    test: (id: number) => Promise<RemovalOutcome>,
-  ): Promise<RemovalOutcome> => {
-    run.request.observer.phase(`checking that old keys are served without ${formatList(away)}`, 'routine');
-    const remaining = run.ledger.members().filter((node) => !away.includes(node));
-    const removal = planRemoval(family.name, away, remaining);
-    const outcome = await whileRemoved(run, removal, async ({ id, isConfirmed }) =>
-      isConfirmed ? test(id) : undefined,
-    );
-    return outcome ?? INCONCLUSIVE;
-  };
-  const away = removalOrder.slice(0, minoritySize);
-  const staying = removalOrder.slice(minoritySize);
-  const begunNs = run.time.now();
-  const result = await testWithout(away, async (firstId) => {
-    const outcome = await checkService(plan, reads, away);
-    if (outcome.minorities.length === 0) return outcome;
-    // The second removal's reads join the history, and would return the values of writes that the history lacks.
-    const mayRemoveSuccessor = hasLeader && reads.length > 0 && retries.firstUnrecordedNs === undefined;
-    const successor = mayRemoveSuccessor ? (await run.leaders.find())?.node : undefined;
-    if (successor === undefined || !staying.includes(successor)) return checkService(plan, writes, away);
+  const begunNs = plan.run.time.now();
+  const outcome = await testWithout(plan, plan.minority, (id) => testFirstRemoval(plan, id, begunNs));
+  await heal(plan.run);
+  return outcome;
+}
 
-    const minWaitMs = (SECOND_FAILOVER_FACTOR * (run.time.now() - begunNs)) / NANOS_PER_MS;
-    const nextAway = [successor, ...staying.filter((node) => node !== successor)].slice(0, minoritySize);
-    // Two removals overlap, except for kills: some systems lose their data if a majority is dead at once.
-    if (family.name === 'kill') await run.faults.heal(firstId);
-    const second = await testWithout(nextAway, async () => {
-      await run.faults.heal(firstId);
-      return checkBriefly(plan, reads, nextAway, minWaitMs);
-    });
-    return { minorities: [away, ...second.minorities] };
+async function testWithout(
+  { run, family }: RemovalPlan,
+  away: readonly NodeId[],
+  test: (removalId: number) => Promise<RemovalOutcome>,
+): Promise<RemovalOutcome> {
+  run.request.observer.phase(`checking that old keys are served without ${formatList(away)}`, 'routine');
+  const remaining = run.ledger.members().filter((node) => !away.includes(node));
+  const removal = planRemoval(family.name, away, remaining);
+  const outcome = await whileRemoved(run, removal, async ({ id, isConfirmed }) =>
+    isConfirmed ? test(id) : undefined,
+  );
+  return outcome ?? INCONCLUSIVE;
+}
+
+/** Tests the reads. Then it tests the writes or, if a spared node has won the election, removes that node next. */
+async function testFirstRemoval(plan: RemovalPlan, id: number, begunNs: number): Promise<RemovalOutcome> {
+  const { run, family, minority, spared, hasLeader, reads, writes, retries } = plan;
+  const first = await checkService(plan, reads, minority);
+  if (first.kind !== 'served') return first;
+  // The second removal's reads join the history, and would return the values of writes that the history lacks.
+  const mayRemoveSuccessor = hasLeader && reads.length > 0 && retries.firstUnrecordedNs === undefined;
+  const successor = mayRemoveSuccessor ? (await run.leaders.find())?.node : undefined;
+  if (successor === undefined || !spared.includes(successor)) return checkService(plan, writes, minority);
+
+  const minWaitMs = (SECOND_FAILOVER_FACTOR * (run.time.now() - begunNs)) / NANOS_PER_MS;
+  const nextMinority = [successor, ...spared.filter((node) => node !== successor)].slice(0, minority.length);
+  // Two removals overlap, except for kills: some systems lose their data if a majority is dead at once.
+  if (family.name === 'kill') await run.faults.heal(id);
+  const second = await testWithout(plan, nextMinority, async () => {
+    await run.faults.heal(id);
+    return checkBriefly(plan, reads, nextMinority, minWaitMs);
   });
-  await heal(run);
-  return result;
+  return { kind: 'served', minorities: second.kind === 'served' ? [minority, nextMinority] : [minority] };
 }
 
 /**
@@ -193,11 +186,9 @@ async function checkService(
   const owed = demands.filter(plan.isOwed);
   const optional = demands.filter((demand) => !plan.isOwed(demand));
   const needsOnlyOne = owed.length === 0 && plan.mustFailOver;
-  const unmet = await retry(plan, needsOnlyOne ? optional : owed, away, {
-    limitMs: plan.limitMs,
-    needsOnlyOne,
-  });
-  return unmet.size > 0 ? { minorities: [], outage: { away, unmet } } : checkBriefly(plan, optional, away);
+  const required = needsOnlyOne ? optional : owed;
+  const unmet = await retry(plan, required, away, { limitMs: plan.limitMs, needsOnlyOne });
+  return unmet.size > 0 ? { kind: 'outage', away, unmet } : checkBriefly(plan, optional, away);
 }
 
 /** The demands get the time that counts as a stall, or `minWaitMs` if that is longer. */
@@ -214,7 +205,9 @@ async function checkBriefly(
   // The failover may take `limitMs`, and the operations get as long again. In the simulator, waiting is free.
   const deadlineNs = run.isSimulated ? Infinity : run.time.now() + 2 * limitMs * NANOS_PER_MS;
   const unmet = await retry(plan, demands, away, { limitMs, deadlineNs });
-  return unmet.size === 0 && !run.clientsStopped.aborted ? { minorities: [away] } : INCONCLUSIVE;
+  return unmet.size === 0 && !run.clientsStopped.aborted
+    ? { kind: 'served', minorities: [away] }
+    : INCONCLUSIVE;
 }
 
 function retry(
@@ -227,9 +220,6 @@ function retry(
   // may they see a read that follows an unrecorded write.
   const isRecorded =
     hasLeader && retries.firstUnrecordedNs === undefined && demands.every(({ isFinalRead }) => isFinalRead);
-  return retries.retry(demands, {
-    ...limits,
-    nodes: nodes.filter((node) => !away.includes(node)),
-    isRecorded,
-  });
+  const remaining = nodes.filter((node) => !away.includes(node));
+  return retries.retry(demands, { ...limits, nodes: remaining, isRecorded });
 }

@@ -74,8 +74,10 @@ export class Retries {
       const isLastRound = time.now() - lastProgressNs >= limitMs * NANOS_PER_MS;
       const servingNode = findServingNode(this.#run, activity, options.nodes);
       this.#rounds++;
+      // Only the failures of the last round are reported.
       for (const demand of unmet.keys()) unmet.set(demand, undefined);
-      const nodes = options.nodes.toSorted((a, b) => Number(b === servingNode) - Number(a === servingNode));
+      const otherNodes = options.nodes.filter((node) => node !== servingNode);
+      const nodes = servingNode === undefined ? otherNodes : [servingNode, ...otherNodes];
       for (const node of nodes) await this.#tryAtNode(node, unmet, options, mustStop);
 
       if (isDone()) break;
@@ -86,15 +88,17 @@ export class Retries {
         pauseMs = PAUSE_MS.first;
         continue;
       }
-      // The user is told once: at the last pause that is shorter than the maximum.
-      if (pauseMs < PAUSE_MS.max && 2 * pauseMs >= PAUSE_MS.max)
+      const nextPauseMs = Math.min(2 * pauseMs, PAUSE_MS.max);
+      // Most retries end soon, so the user is told only when the pauses reach their maximum.
+      if (pauseMs < PAUSE_MS.max && nextPauseMs === PAUSE_MS.max)
         request.observer.phase(`retrying ${activity.f} for up to ${formatDuration(limitMs)}`);
       await time.sleep(pauseMs, clientsStopped);
-      pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max);
+      pauseMs = nextPauseMs;
     }
     return new Map();
   }
 
+  /** Sends the demands that this node may serve. Deletes those that are met from `unmet`, and notes failures there. */
   async #tryAtNode(
     node: NodeId,
     unmet: Unmet,
@@ -103,8 +107,9 @@ export class Retries {
   ): Promise<void> {
     const run = this.#run;
     const { isRecorded, nodes, isExhaustive = false } = options;
+    const mayGoHere = (demand: Demand): boolean => demand.node === undefined || demand.node === node;
     // All threads take their demands from this one iterator.
-    const queue = [...unmet.keys()].filter((demand) => (demand.node ?? node) === node).values();
+    const queue = [...unmet.keys()].filter(mayGoHere).values();
     const outcomes = { successes: 0, failures: 0, slowFailures: 0 };
     const isHopeless = (): boolean =>
       outcomes.failures > outcomes.successes ||
@@ -113,7 +118,8 @@ export class Retries {
       for (const demand of queue) {
         if (mustStop() || (!isExhaustive && isHopeless())) return;
         // The failing invocation may have a bad value, so every second round sends an invocation that once succeeded.
-        const invoke = (this.#rounds % 2 === 0 ? demand.successfulInvoke : undefined) ?? demand.invoke;
+        const { successfulInvoke = demand.invoke } = demand;
+        const invoke = this.#rounds % 2 === 0 ? successfulInvoke : demand.invoke;
         // A final read gets a longer timeout, because it may return everything that the test has written.
         const timeoutMs = demand.isFinalRead ? findFinalTimeoutMs(run) : undefined;
         for (const read of demand.firstReads ?? [])
@@ -122,20 +128,18 @@ export class Retries {
         this.attempts++;
         const completion = await run.threads.perform(thread, invoke, { node, timeoutMs, isRecorded });
         // If nothing shows which node should serve, this node counts as that node.
-        const isAtServingNode =
-          (demand.node ?? findServingNode(run, demand.activity, nodes) ?? node) === node;
+        const servingNode = demand.node ?? findServingNode(run, demand.activity, nodes) ?? node;
         // A follower's refusal does not show that a symptom has gone.
-        if (
-          run.service.isServed(completion) ||
-          (isAtServingNode && isAcceptableFailure(demand, completion))
-        ) {
+        const isAcceptable = servingNode === node && isAcceptableFailure(demand, completion);
+        if (run.service.isServed(completion) || isAcceptable) {
           outcomes.successes++;
           unmet.delete(demand);
           continue;
         }
         outcomes.failures++;
         if (completion.time - sentNs >= SLOW_FAILURES.minNs) outcomes.slowFailures++;
-        if (isAtServingNode || unmet.get(demand) === undefined) unmet.set(demand, completion);
+        // The serving node's failure explains an outage better than a follower's.
+        if (servingNode === node || unmet.get(demand) === undefined) unmet.set(demand, completion);
       }
     };
     const threads = [...run.clients.workers.keys()].slice(0, isExhaustive ? Infinity : THREADS_MAX);

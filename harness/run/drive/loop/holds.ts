@@ -10,7 +10,7 @@ import { type ActiveFault, findVictims, takesNodesAway } from '../faults.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Load } from '../load.ts';
 import { Failovers, PATIENCE_MS } from './failovers.ts';
-import { TakeoverWatch } from './takeover.ts';
+import { type TakeoverProgress, TakeoverWatch } from './takeover.ts';
 
 /**
  * A held fault begins only after this many successes, so that the system has data to lose. If no leader shows within
@@ -65,7 +65,8 @@ export class Holds {
     return this.#run.cluster.peek === undefined ? this.#run.pacing.pollMs : PEEK_MS;
   }
 
-  async awaitLeader(isRequired: boolean): Promise<void> {
+  /** Waits for the warm-up. Unless a leader `isRequired`, a system that serves without one is ready too. */
+  async awaitLeader({ isRequired }: { readonly isRequired: boolean }): Promise<void> {
     const { service, leaders, time } = this.#run;
     const isReady = (): boolean => {
       if (service.total.successes < WARM_UP.successes) return false;
@@ -77,23 +78,18 @@ export class Holds {
       return !isRequired && leaders.seemsLeaderless && hasServed && hadTimeToShowLeader;
     };
     const limitMs = this.failovers.misses > 0 ? WARM_UP.limitAfterMissMs : WARM_UP.limitMs;
-    await this.#run.until(isReady, this.#ended, {
-      limitMs,
-      pollMs: this.pollMs,
-      poll: () => leaders.survey(),
-    });
+    const poll = (): void => leaders.survey();
+    await this.#run.until(isReady, this.#ended, { limitMs, pollMs: this.pollMs, poll });
   }
 
   async holdFault(id: number, event: Takeover): Promise<void> {
     const fault = this.#run.faults.active.get(id);
     if (fault?.logged === undefined) return;
-    await this.hold({
-      event,
-      fault,
-      victims: findVictims(fault.logged.record, this.#run.leaders.listLeading()),
-    });
+    const victims = findVictims(fault.logged.record, this.#run.leaders.listLeading());
+    await this.hold({ event, fault, victims });
   }
 
+  /** Waits for the takeover. If a fault is held, the result goes into its record and into `failovers`. */
   async hold(request: HoldRequest): Promise<HoldOutcome> {
     const { event, victims, fault, firstAsked, ended = new Bell() } = request;
     const { leaders, time } = this.#run;
@@ -102,42 +98,37 @@ export class Holds {
     const leader = this.#findHitLeader(request);
     const limitMs = request.limitMs ?? this.#chooseLimitMs(request, leader);
     const patienceMs = request.isPatient ? Math.max(PATIENCE_MS, failovers.findLearnedMs(0)) : 0;
-    using watch = new TakeoverWatch(this.#run, this.#load, {
-      event,
-      victims,
-      leader,
-      patienceMs,
-      record: logged?.record,
-    });
+    const awaited = { event, victims, leader, patienceMs, record: logged?.record };
+    using watch = new TakeoverWatch(this.#run, this.#load, awaited);
     const { served } = watch;
     // Asking the nodes costs as much as an operation, and cannot end a wait that still lacks its first success.
     const poll = (): void => {
       if (event === 'new-leader' || (event === 'failover' && served.total.successes > 0)) leaders.survey();
+    };
+    let progress: TakeoverProgress = { isReached: false, isOver: false };
+    const checkProgress = (): boolean => {
+      progress = watch.assess();
+      return progress.isOver;
     };
 
     this.isHolding = true;
     const random = request.random ?? createRandom(String(time.now()));
     this.#load.seekService({ victims, served, firstAsked, failoverMs: failovers.usualMs, random, ended });
     whenAborted(this.#ended, () => ended.ring());
+    // An update is an entry of the history, and each entry tests the condition, so that wait needs no polls.
     const pollMs = event === 'update' ? limitMs : this.pollMs;
-    await this.#run.until(() => watch.isOver(), ended, { limitMs, pollMs, poll });
+    await this.#run.until(checkProgress, ended, { limitMs, pollMs, poll });
     ended.ring();
     this.isHolding = false;
 
-    const { isReached, waitedMs, successor } = watch;
+    const { isReached } = progress;
+    const { waitedMs, successor } = watch;
     const servingNode = served.activities.findLast((activity) => activity.servingNode)?.servingNode;
     const outcome = { isReached, limitMs, waitedMs, servingNode, successor };
     if (logged === undefined || event === 'update' || this.#ended.aborted) return outcome;
     const isObserved = isReached && watch.hasFailedOver;
-    logged.addHold({
-      event,
-      isReached,
-      waitedMs: Math.round(waitedMs),
-      leader,
-      successor,
-      victims,
-      isObserved,
-    });
+    const roundedMs = Math.round(waitedMs);
+    logged.addHold({ event, isReached, waitedMs: roundedMs, leader, successor, victims, isObserved });
     // Without a known leader, the wait for a partition may have lasted longer than its failover, so it is no sample.
     if (isObserved && (leader !== undefined || logged.record.family !== 'partition'))
       failovers.addFailover(waitedMs);
@@ -154,20 +145,20 @@ export class Holds {
     return candidates.find((node) => victims.includes(node));
   }
 
-  #chooseLimitMs(
-    { event, fault, limitFailovers: failovers = LIMIT_FAILOVERS }: HoldRequest,
-    leader: NodeId | undefined,
-  ): number {
+  /** A failover that is *likely* gets the longest limit, a *plausible* one less, and any other the learned limit. */
+  #chooseLimitMs(request: HoldRequest, leader: NodeId | undefined): number {
+    const { event, fault, limitFailovers: failovers = LIMIT_FAILOVERS } = request;
     const { faults, leaders } = this.#run;
-    const { count, misses } = this.failovers;
-    const others = [...faults.active.values()].filter((other) => other !== fault);
+    const isFirstFailover = this.failovers.count === 0;
+    const otherFaults = [...faults.active.values()].filter((other) => other !== fault);
     // A simulated step has no need to wait for a slow failover, once the run has seen how long they take.
     if (event === 'update') {
-      const isLikely = leader !== undefined && others.length === 0 && count === 0;
-      return this.failovers.chooseLimitMs({ isLikely, isPlausible: misses === 0, failovers });
+      const isLikely = leader !== undefined && otherFaults.length === 0 && isFirstFailover;
+      return this.failovers.chooseLimitMs({ isLikely, isPlausible: this.failovers.misses === 0, failovers });
     }
     // While another node is away too, there may be no failover at all.
-    const isPlausible = count === 0 || !others.some(({ logged }) => logged && takesNodesAway(logged.record));
+    const isOtherNodeAway = otherFaults.some(({ logged }) => logged && takesNodesAway(logged.record));
+    const isPlausible = isFirstFailover || !isOtherNodeAway;
     // If no leader is known, the victim may still be a leader.
     const isLikely = isPlausible && (leader !== undefined || !leaders.hasSeenLeader);
     return this.failovers.chooseLimitMs({ isLikely, isPlausible, failovers });

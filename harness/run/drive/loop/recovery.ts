@@ -26,6 +26,10 @@ const SHORT_WAIT_SHARE = 0.25;
 const MANY_ERRORS = 20;
 const SUCCESSES_NEEDED = { min: 20, perError: 2 };
 
+type WaitState = 'waiting' | 'recovered' | 'failed';
+
+const isUnserved = ({ calls, successes }: Activity): boolean => calls > 0 && successes === 0;
+
 export class Recovery {
   readonly stallMs: number;
   readonly #run: LiveRun;
@@ -51,17 +55,14 @@ export class Recovery {
   /** Whether a run that ends at this time has served too little for a verdict, and more time may change that. */
   needsMoreService(endMs: number): boolean {
     const { service, request } = this.#run;
-    if (service.activities.some(({ calls, successes }) => calls > 0 && successes === 0))
-      return !this.#ignoresUnserved;
+    if (service.activities.some(isUnserved)) return !this.#ignoresUnserved;
     return describeExcessiveStall(service, request.plan, endMs * NANOS_PER_MS) !== undefined;
   }
 
+  /** The stalls that call for a wait. A stall without an `activity` is one of all operations together. */
   listStalls(): Stall[] {
-    const { service } = this.#run;
-    return listOpenStalls(service, this.stallMs).filter(({ activity }) =>
-      activity === undefined
-        ? service.activities.some((other) => this.#isInUse(other))
-        : this.#isExpected(activity),
+    return listOpenStalls(this.#run.service, this.stallMs).filter(({ activity }) =>
+      activity === undefined ? this.#areClientsActive : this.#isExpected(activity),
     );
   }
 
@@ -73,38 +74,56 @@ export class Recovery {
    */
   async wait(ended: Interruption, { isLast }: { isLast: boolean }): Promise<Omit<Wait, 'limit'> | undefined> {
     const { service, instances, time, faults, ledger, earlyStopper } = this.#run;
-    const stall = this.listStalls().at(0);
-    const stalledMs = stall && formatDuration((stall.untilNs - stall.sinceNs) / NANOS_PER_MS);
-    const reason = stall
-      ? `no ${stall.activity?.f ?? 'operation'} has succeeded for ${stalledMs}`
-      : 'time is up';
-    this.#run.announce(`${reason}: healing, and waiting for the system to recover`, 'routine');
+    this.#run.announce(
+      `${this.#describeReason()}: healing, and waiting for the system to recover`,
+      'routine',
+    );
     await faults.healAll();
     if (!this.canWait) return undefined;
 
     const healedNs = time.now();
     using sinceHealing = service.openWindow();
-    const measureMs = (): number => (time.now() - healedNs) / NANOS_PER_MS;
-    const findLags = (): Lag[] => instances?.findLags(healedNs, time.now()) ?? [];
-    const outcome = { isRecovered: false };
-    const isOver = (): boolean => {
-      const isShortWaitOver = measureMs() >= SHORT_WAIT_SHARE * this.#limitMs;
-      this.#ignoresUnserved ||= isShortWaitOver;
-      outcome.isRecovered = this.#isServing(sinceHealing, measureMs()) && findLags().length === 0;
-      if (outcome.isRecovered)
-        return !isLast || isShortWaitOver || !this.#needsMoreEvidence(sinceHealing, healedNs);
-      return service.total.successes > 0 ? measureMs() >= this.#limitMs : isShortWaitOver;
+    let state = 'waiting' as WaitState;
+    const updateState = (): boolean => {
+      state = this.#advanceWait(sinceHealing, healedNs, { isLast });
+      return state !== 'waiting';
     };
-    while (!(await this.#run.until(isOver, ended, { limitMs: this.stallMs }))) {
+    while (!(await this.#run.until(updateState, ended, { limitMs: this.stallMs }))) {
       if (ended.aborted) return undefined;
       // A change of members can take effect after its fault has ended, and so add a node that faults have left down.
       // If a start fails, the closing phase tries again and reports it.
       await ledger.settleMembers(0).catch(() => undefined);
-      await instances?.delayOtherInstances(findLags(), time);
+      await instances?.delayOtherInstances(this.#findLags(healedNs), time);
     }
-    if (outcome.isRecovered) return { healed: healedNs };
+    if (state === 'recovered') return { healed: healedNs };
     if (earlyStopper.restartedNs >= healedNs) return undefined;
-    return { healed: healedNs, ...this.#describeFailedWait(sinceHealing, findLags()) };
+    return { healed: healedNs, ...this.#describeFailedWait(sinceHealing, this.#findLags(healedNs)) };
+  }
+
+  #describeReason(): string {
+    const stall = this.listStalls().at(0);
+    if (stall === undefined) return 'time is up';
+    const duration = formatDuration((stall.untilNs - stall.sinceNs) / NANOS_PER_MS);
+    return `no ${stall.activity?.f ?? 'operation'} has succeeded for ${duration}`;
+  }
+
+  #advanceWait(sinceHealing: ServiceRecord, healedNs: number, { isLast }: { isLast: boolean }): WaitState {
+    const waitedMs = (this.#run.time.now() - healedNs) / NANOS_PER_MS;
+    const isShortWaitOver = waitedMs >= SHORT_WAIT_SHARE * this.#limitMs;
+    // The short wait for operations that have never succeeded is granted only once in a run.
+    if (isShortWaitOver) this.#ignoresUnserved = true;
+    if (this.#isServing(sinceHealing, waitedMs) && this.#findLags(healedNs).length === 0) {
+      const goesOn = isLast && !isShortWaitOver && this.#needsMoreEvidence(sinceHealing, healedNs);
+      return goesOn ? 'waiting' : 'recovered';
+    }
+    const hasEverServed = this.#run.service.total.successes > 0;
+    const isTimeUp = hasEverServed ? waitedMs >= this.#limitMs : isShortWaitOver;
+    return isTimeUp ? 'failed' : 'waiting';
+  }
+
+  /** The activities that have not recovered at single instances of an application. */
+  #findLags(healedNs: number): Lag[] {
+    return this.#run.instances?.findLags(healedNs, this.#run.time.now()) ?? [];
   }
 
   /** `isOwed` says that a failing operation worked before the faults, so the checker must not excuse its refusals. */
@@ -124,29 +143,27 @@ export class Recovery {
   }
 
   #isServing(sinceHealing: ServiceRecord, waitedMs: number): boolean {
-    const { service } = this.#run;
-    if (sinceHealing.total.successes > 0)
-      return this.listStalls().every(({ activity }) => activity === undefined);
+    const hasStalledOperation = this.listStalls().some(({ activity }) => activity !== undefined);
+    if (sinceHealing.total.successes > 0) return !hasStalledOperation;
     // After the length of a stall, a lack of successes counts against the system only if clients try and fail.
-    const areClientsFailing =
-      service.activities.some((other) => this.#isInUse(other)) && listOpenStalls(service, 0).length > 0;
+    const areClientsFailing = this.#areClientsActive && listOpenStalls(this.#run.service, 0).length > 0;
     return waitedMs >= this.stallMs && !areClientsFailing;
   }
 
   /** Whether an operation looks damaged although it has not stalled, or an instance has had too few operations. */
   #needsMoreEvidence(sinceHealing: ServiceRecord, healedNs: number): boolean {
     const { service, instances, time } = this.#run;
-    const looksDamaged = ({ f, isRead, calls, successes, errors, failing }: Activity): boolean => {
+    const looksDamaged = (activity: Activity): boolean => {
+      const { f, isRead, successes, errors, failing } = activity;
       const since = sinceHealing.activities.find((other) => other.f === f && other.isRead === isRead);
       const { successes: newSuccesses = 0, errors: newErrors = 0 } = since ?? {};
-      if ((successes === 0 && calls > 0) || (newSuccesses === 0 && failing !== undefined)) return true;
+      const isStillFailing = newSuccesses === 0 && failing !== undefined;
+      if (isUnserved(activity) || isStillFailing) return true;
       const successesNeeded = Math.max(SUCCESSES_NEEDED.min, SUCCESSES_NEEDED.perError * newErrors);
       return errors >= Math.max(MANY_ERRORS, successes) && newSuccesses < successesNeeded;
     };
-    const hasSuspect = service.activities.some(
-      (activity) => this.#isExpected(activity) && looksDamaged(activity),
-    );
-    return hasSuspect || instances?.needsMoreAttempts(healedNs, time.now()) === true;
+    const expected = service.activities.filter((activity) => this.#isExpected(activity));
+    return expected.some(looksDamaged) || instances?.needsMoreAttempts(healedNs, time.now()) === true;
   }
 
   /** Whether the operation has worked, at this node or at any, and has been failing abnormally since. */
@@ -160,6 +177,10 @@ export class Recovery {
 
   #isExpected(activity: Activity): boolean {
     return this.#isInUse(activity) && !(this.#ignoresUnserved && activity.successes === 0);
+  }
+
+  get #areClientsActive(): boolean {
+    return this.#run.service.activities.some((activity) => this.#isInUse(activity));
   }
 
   #isInUse({ invokedNs }: Activity): boolean {

@@ -7,7 +7,7 @@ import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { Operation } from '../../../history/operation.ts';
 import type { ServiceRecord } from '../../../history/service/record.ts';
 import { stallThresholdMs } from '../../../history/service/stalls.ts';
-import { type Call, type KeyTally, toKeyId } from '../../../history/service/tally.ts';
+import { type Activity, type Call, type KeyTally, toKeyId } from '../../../history/service/tally.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { FaultRecord } from '../../../store/results.ts';
 import type { Takeover } from '../../script/script.ts';
@@ -35,30 +35,33 @@ interface Awaited {
   readonly record: FaultRecord | undefined;
 }
 
+export interface TakeoverProgress {
+  readonly isReached: boolean;
+  /** Whether the wait should end. It may give up before the event, or go on after it to watch for a failover. */
+  readonly isOver: boolean;
+}
+
 export class TakeoverWatch implements Disposable {
-  /** Whether the event had come at the latest call of `isOver`. */
-  isReached = false;
   /** The successes at the other nodes, and the failures there on keys that those nodes should serve. */
   readonly served: ServiceRecord & Disposable;
   readonly #atVictims: ServiceRecord & Disposable;
   readonly #run: LiveRun;
   readonly #awaited: Awaited;
-  readonly #victims: readonly (NodeId | undefined)[];
   readonly #sinceNs: number;
-  readonly #updateSuccesses: number;
+  readonly #successesForUpdate: number;
   /** The successor of a single leader serves all keys, so the keys would show nothing more. */
   readonly #watchesKeys: boolean;
 
   constructor(run: LiveRun, load: Load, awaited: Awaited) {
     this.#run = run;
     this.#awaited = awaited;
-    this.#victims = awaited.victims;
-    this.#updateSuccesses = load.isPoll ? 1 : SUCCESSES_WITH_UPDATE;
+    const recognisesUpdates = load.isPoll !== undefined;
+    this.#successesForUpdate = recognisesUpdates ? 1 : SUCCESSES_WITH_UPDATE;
     this.#watchesKeys = !run.leaders.hasSeenLeader || run.leaders.hasManyLeaders;
     const showsTakeover = (invoke: Operation): boolean =>
       awaited.event !== 'update' || (load.isPoll?.(invoke) ?? true);
     this.#sinceNs = run.time.now();
-    const isAtVictim = ({ completion }: Call): boolean => this.#victims.includes(completion.node);
+    const isAtVictim = ({ completion }: Call): boolean => this.#isVictim(completion.node);
     this.#atVictims = run.service.openWindow(isAtVictim);
     this.served = run.service.openWindow((call) =>
       call.completion.type === 'ok'
@@ -85,27 +88,41 @@ export class TakeoverWatch implements Disposable {
   /** If a node that already leads one shard takes over another shard, only a key that works again shows that. */
   get hasFailedOver(): boolean {
     if (this.#awaited.leader !== undefined && this.successor !== undefined) return true;
-    return (
-      this.#watchesKeys && this.#listKeys().some(({ longestStreakNs }) => longestStreakNs >= INTERRUPTION_NS)
-    );
+    if (!this.#watchesKeys) return false;
+    return this.#listKeys().some(({ longestStreakNs }) => longestStreakNs >= INTERRUPTION_NS);
   }
 
-  isOver(): boolean {
-    const { event, leader, patienceMs, record } = this.#awaited;
-    if (event === 'update') {
-      this.isReached = this.served.total.successes >= this.#updateSuccesses;
-      return this.isReached;
-    }
-    const needsService = leader === undefined || event === 'failover';
-    const isServing =
-      !needsService || (this.#servesCommonOperations && (!this.#watchesKeys || this.#servesAllKeys));
-    this.isReached = isServing && (leader === undefined || this.hasFailedOver);
-    if (!this.isReached)
-      return leader === undefined && this.waitedMs >= KEYS_LIMIT_MS && this.#servesCommonOperations;
-    if (this.#run.leaders.hasSeenLeader || this.waitedMs >= patienceMs) return true;
-    // Without a known leader, the clients may have abandoned the failing keys, or a node that is cut off may still be
-    // serving its keys. A success "at" a dead node only means that the client routes by key.
-    return !this.#hasFailingKey && (record?.family !== 'partition' || this.#haveVictimsStopped);
+  assess(): TakeoverProgress {
+    const isReached = this.#hasEventCome;
+    if (this.#awaited.event === 'update') return { isReached, isOver: isReached };
+    return { isReached, isOver: isReached ? !this.#mayHideFailover : this.#hasGivenUpOnKeys };
+  }
+
+  get #hasEventCome(): boolean {
+    const { event, leader } = this.#awaited;
+    if (event === 'update') return this.served.total.successes >= this.#successesForUpdate;
+    if (leader === undefined) return this.#isServing;
+    return event === 'failover' ? this.#isServing && this.hasFailedOver : this.hasFailedOver;
+  }
+
+  get #isServing(): boolean {
+    return this.#servesCommonOperations && (!this.#watchesKeys || this.#servesAllKeys);
+  }
+
+  get #hasGivenUpOnKeys(): boolean {
+    const { leader } = this.#awaited;
+    return leader === undefined && this.waitedMs >= KEYS_LIMIT_MS && this.#servesCommonOperations;
+  }
+
+  /**
+   * Without a known leader, the system may only seem to serve: the clients may have abandoned the failing keys, or a
+   * node that is cut off may still be serving its keys.
+   */
+  get #mayHideFailover(): boolean {
+    const { patienceMs, record } = this.#awaited;
+    if (this.#run.leaders.hasSeenLeader || this.waitedMs >= patienceMs) return false;
+    // Only the victims of a partition are watched. A success "at" a dead node means that the client routes by key.
+    return this.#hasFailingKey || (record?.family === 'partition' && !this.#haveVictimsStopped);
   }
 
   /** Whether each common operation has succeeded without the victims, or is no longer invoked by any client. */
@@ -113,15 +130,13 @@ export class TakeoverWatch implements Disposable {
     const { service, time, request } = this.#run;
     // With no interval, the threshold of a stall is just over the timeout of one operation.
     const inUseSinceNs = time.now() - stallThresholdMs({ ...request.plan, intervalMs: 0 }) * NANOS_PER_MS;
-    const awaited = service.activities.filter(
-      ({ f, successes, invokedNs }) =>
-        successes >= COMMON_SHARE * service.total.successes &&
-        invokedNs >= inUseSinceNs &&
-        !service.mayFail.includes(f),
-    );
-    const hasSucceeded = ({ f, isRead }: (typeof awaited)[number]): boolean =>
+    const isAwaited = ({ f, successes, invokedNs }: Activity): boolean =>
+      successes >= COMMON_SHARE * service.total.successes &&
+      invokedNs >= inUseSinceNs &&
+      !service.mayFail.includes(f);
+    const hasSucceeded = ({ f, isRead }: Activity): boolean =>
       this.served.activities.some((other) => other.f === f && other.isRead === isRead && other.successes > 0);
-    return this.served.total.successes > 0 && awaited.every(hasSucceeded);
+    return this.served.total.successes > 0 && service.activities.filter(isAwaited).every(hasSucceeded);
   }
 
   /** Whether each known key that the clients still ask for has been served without the victims. */
@@ -149,8 +164,12 @@ export class TakeoverWatch implements Disposable {
   get #haveVictimsStopped(): boolean {
     const { activities, open, total } = this.#atVictims;
     const hangs = ({ node, time }: Operation): boolean =>
-      this.#victims.includes(node) && this.#run.time.now() - time > SILENCE_NS;
+      this.#isVictim(node) && this.#run.time.now() - time > SILENCE_NS;
     return total.successes === 0 && (activities.some(({ calls }) => calls > 0) || open.values().some(hangs));
+  }
+
+  #isVictim(node: NodeId | undefined): boolean {
+    return node !== undefined && this.#awaited.victims.includes(node);
   }
 
   #listKeys(): IteratorObject<KeyTally> {
@@ -163,8 +182,8 @@ export class TakeoverWatch implements Disposable {
    */
   #mustSucceed({ f, key, node }: Operation): boolean {
     const { service } = this.#run;
-    if (this.#victims.includes(node) || service.mayFail.includes(f)) return false;
-    const isOwner = (server: NodeId): boolean => server === node || this.#victims.includes(server);
+    if (this.#isVictim(node) || service.mayFail.includes(f)) return false;
+    const isOwner = (server: NodeId): boolean => server === node || this.#isVictim(server);
     return service.activities.some((activity) => {
       const tally = activity.keys.get(toKeyId(key));
       if (service.mayFail.includes(activity.f) || !tally?.successes) return false;

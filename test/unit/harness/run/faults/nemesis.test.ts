@@ -280,7 +280,7 @@ describe('nemesis', () => {
       ] as const) {
         const { family, looks } = shy(nth, masked);
         nemesis = nemesisFor([family]);
-        await nemesis.start(SHY, () => void (isEnding && nemesis.awaitProbe(SHY.id)));
+        await nemesis.start(SHY, () => void (isEnding && nemesis.finishProbe(SHY.id)));
         const [record] = nemesis.records;
         assert.deepEqual([record?.confirmed, record?.masked, looks()], [false, masked, expected]);
       }

@@ -104,7 +104,7 @@ describe('the wait for a leader', () => {
   /** Whether the wait has ended after each of the actions, which get a second each. */
   async function follow({ holds, time }, actions, isRequired = true) {
     let hasEnded = false;
-    void holds.awaitLeader(isRequired).then(() => (hasEnded = true));
+    void holds.awaitLeader({ isRequired }).then(() => (hasEnded = true));
     const states = [];
     for (const act of [() => undefined, ...actions]) {
       await act();
@@ -124,7 +124,7 @@ describe('the wait for a leader', () => {
   it('should give a system without a leader a second if it needs none, and else ten', async () => {
     for (const isRequired of [false, true]) {
       const { holds, time } = await createHolds({ hasLeader: false });
-      await holds.awaitLeader(isRequired);
+      await holds.awaitLeader({ isRequired });
       assert.equal(Math.floor(toMs(time.now()) / 1000), isRequired ? 10 : 1);
     }
   });
