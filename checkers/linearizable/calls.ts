@@ -6,10 +6,7 @@ import { lowerBound } from '../../harness/base/searching.ts';
 import type { ModelOperation } from '../models/operation.ts';
 import type { Values } from '../common/values.ts';
 
-/**
- * `returned` of a crashed call. It is later than everything else, so the call stays concurrent with all that
- * follows.
- */
+/** `returned` of a crashed call. It is later than everything else, so the call overlaps all that follow. */
 export const NEVER = 0x7fffffff;
 /** `result` of a call that crashed or is optional, and `key` of a call without a key. */
 export const ABSENT = -1;
@@ -47,7 +44,7 @@ export class Calls {
     this.length = columns.invoked.length;
   }
 
-  /** The name of the call's function: `dequeue`. */
+  /** The name of the call's function, such as `dequeue`. */
   nameOf(call: number): string {
     return this.functions[this.columns.f[call]];
   }
@@ -132,6 +129,7 @@ export class Calls {
   drop(calls: readonly number[]): Calls {
     if (calls.length === 0) return this;
     const first = calls[0];
+    // The calls that stay and come after the first dropped one. They move up to close the gaps.
     const moved = new Int32Array(this.length - first - calls.length);
     for (let call = first, dropped = 0; call < this.length; call++) {
       if (dropped < calls.length && calls[dropped] === call) dropped++;
@@ -163,8 +161,10 @@ export class Calls {
 /** Columns of at least this many calls use shared memory. For fewer, copying is cheaper than allocating it. */
 const SHARED_CALLS_MIN = 1 << 12;
 
-/** The size of one call in all columns: two floats, six integers, and two bytes for the function. */
-const BYTES_PER_CALL = 2 * 8 + 6 * 4 + 2;
+/** One call takes two floats, six integers, and two bytes for the function. Wider columns come first, for alignment. */
+const FLOAT_BYTES = 2 * 8;
+const INTEGER_BYTES = 6 * 4;
+const BYTES_PER_CALL = FLOAT_BYTES + INTEGER_BYTES + 2;
 
 /** Columns for `length` calls, in one piece of memory. */
 export function newColumns(length: number): CallColumns {
@@ -172,12 +172,12 @@ export function newColumns(length: number): CallColumns {
   const buffer = length < SHARED_CALLS_MIN ? new ArrayBuffer(bytes) : new SharedArrayBuffer(bytes);
   const float64 = (place: number): Float64Array => new Float64Array(buffer, 8 * length * place, length);
   const int32 = (place: number): Int32Array =>
-    new Int32Array(buffer, 16 * length + 4 * length * place, length);
+    new Int32Array(buffer, (FLOAT_BYTES + 4 * place) * length, length);
   // The fields have the same order as in `range`. With two orders, V8 would compile every algorithm twice.
   return {
     invoked: int32(0),
     returned: int32(1),
-    f: new Uint16Array(buffer, 40 * length, length),
+    f: new Uint16Array(buffer, (FLOAT_BYTES + INTEGER_BYTES) * length, length),
     argument: int32(2),
     result: int32(3),
     key: int32(4),

@@ -59,7 +59,6 @@ export const UNSOUND_WITH_OPTIONAL_CALLS: ReadonlySet<Reduction> = new Set([
   'additive',
 ]);
 
-/** Decides whether calls on one object are linearizable. */
 export class Decider {
   readonly #started: StartedModel;
   #machine: StateMachine | undefined;
@@ -85,13 +84,12 @@ export class Decider {
     }
     const machine = this.machineFor(calls);
     const found = race(listContenders(calls, machine, options), machine, options);
+    // A model that is not deterministic can make a correct history fail.
     if (found.decision === 'not-linearizable') machine.recheck();
     return found;
   }
 
-  /**
-   * Searches for an order of calls, some of them optional. Monitors do not support optional calls. Throws a ModelError.
-   */
+  /** Like `decide`, but calls may be optional, which monitors do not support. */
   search(calls: Calls, limits: SearchLimits): SearchFound {
     const machine = this.machineFor(calls);
     const options = { ...limits, algorithm: 'auto', without: UNSOUND_WITH_OPTIONAL_CALLS } as const;
@@ -120,45 +118,44 @@ function askMonitors(calls: Calls, { model, init }: StartedModel): MonitorFound 
 interface Contender {
   readonly make: () => Search;
   /** Whether the search can do work that the searches so far have not done already. Default: always. */
-  readonly isDue?: (searches: ReadonlyMap<Contender, Search>) => boolean;
+  readonly mayStart?: (searches: ReadonlyMap<Contender, Search>) => boolean;
   /** Its time slices are this many times longer. Default 1. */
   readonly weight?: number;
 }
 
 /** The searches that an algorithm runs. A search is built only when it gets its first time slice. */
-function listContenders(
+function listContenders(calls: Calls, machine: StateMachine, options: DecideOptions): Contender[] {
+  const { algorithm, without } = options;
+  if (algorithm === 'wgl') return [{ make: () => new WingGongLowe(calls, machine) }];
+  if (algorithm === 'frontier') return frontierContenders(DepthFirst, calls, machine, without);
+  if (algorithm === 'stream') return frontierContenders(BreadthFirst, calls, machine, without);
+  return [
+    ...additiveContenders(calls, machine, without),
+    ...frontierContenders(DepthFirst, calls, machine, without),
+    ...frontierContenders(BreadthFirst, calls, machine, without),
+  ];
+}
+
+/** The exact search and, if calls have crashed, a relaxed one. */
+function frontierContenders(
+  ExactSearch: typeof DepthFirst | typeof BreadthFirst,
   calls: Calls,
   machine: StateMachine,
-  { algorithm, without }: DecideOptions,
+  without: ReadonlySet<Reduction>,
 ): Contender[] {
   const hasCrashed = calls.completed < calls.length;
-  const hasRelaxedPass = hasCrashed && !without.has('relaxation');
-  // Thrift does not pay for a register: its crashed calls lead to few states, and the look-ahead orders them better.
+  // A thrifty search first tries the orders with few crashed calls. A register has too few states for that to pay.
   const thrifty = hasCrashed && machine.model.cell === undefined && !without.has('thrift');
-  const frontierPasses = (ExactSearch: typeof DepthFirst | typeof BreadthFirst): Contender[] => {
-    const exact = { make: () => new ExactSearch(calls, machine, { relaxed: false, thrifty, without }) };
-    if (!hasRelaxedPass) return [exact];
-    const RelaxedSearch = ExactSearch === BreadthFirst && !without.has('refinement') ? Refining : ExactSearch;
-    // A relaxed search repeats the exact one until the first crashed call begins, so it waits until then.
-    const firstCrashPosition = returnsBeforeCrashes(calls);
-    const isDue: Contender['isDue'] = (searches) =>
-      (searches.get(exact)?.position ?? 0) >= firstCrashPosition;
-    return [{ make: () => new RelaxedSearch(calls, machine, { relaxed: true, without }), isDue }, exact];
+  const exact = { make: () => new ExactSearch(calls, machine, { relaxed: false, thrifty, without }) };
+  if (!hasCrashed || without.has('relaxation')) return [exact];
+  const RelaxedSearch = ExactSearch === BreadthFirst && !without.has('refinement') ? Refining : ExactSearch;
+  // A relaxed search repeats the exact one until the first crashed call begins, so it waits until then.
+  const firstCrashPosition = returnsBeforeCrashes(calls);
+  const relaxed: Contender = {
+    make: () => new RelaxedSearch(calls, machine, { relaxed: true, without }),
+    mayStart: (searches) => (searches.get(exact)?.position ?? 0) >= firstCrashPosition,
   };
-  switch (algorithm) {
-    case 'wgl':
-      return [{ make: () => new WingGongLowe(calls, machine) }];
-    case 'frontier':
-      return frontierPasses(DepthFirst);
-    case 'stream':
-      return frontierPasses(BreadthFirst);
-    default:
-      return [
-        ...additiveContenders(calls, machine, without),
-        ...frontierPasses(DepthFirst),
-        ...frontierPasses(BreadthFirst),
-      ];
-  }
+  return [relaxed, exact];
 }
 
 /** Where the additive search applies, the four general ones seldom finish first. So it gets most of the time. */
@@ -177,16 +174,20 @@ function additiveContenders(
   if (ledger === undefined) return [];
   const bounds = without.has('bounds') ? [] : [{ make: () => new Bounds(ledger) }];
   if (without.has('additive')) return bounds;
-  let exact: AdditiveSearch | undefined;
-  return [
-    ...bounds,
-    { make: () => (exact = new AdditiveSearch(ledger, machine, false)), weight: ADDITIVE_WEIGHT },
-    {
-      make: () => new AdditiveSearch(ledger, machine, true),
-      isDue: () => exact?.hasRefused === true,
-      weight: ADDITIVE_WEIGHT / 2,
+  const exact: Contender = {
+    make: () => new AdditiveSearch(ledger, machine, { isRelaxed: false }),
+    weight: ADDITIVE_WEIGHT,
+  };
+  const relaxed: Contender = {
+    make: () => new AdditiveSearch(ledger, machine, { isRelaxed: true }),
+    // Once the model has refused an update, the exact search can no longer prove that there is no order.
+    mayStart(searches) {
+      const search = searches.get(exact);
+      return search instanceof AdditiveSearch && search.hasRefused;
     },
-  ];
+    weight: ADDITIVE_WEIGHT / 2,
+  };
+  return [...bounds, exact, relaxed];
 }
 
 /** Number of calls that return before the first crashed call begins. There must be one. */
@@ -224,7 +225,7 @@ function race(contenders: readonly Contender[], machine: StateMachine, limits: D
   };
   // A single search is never interrupted.
   for (let slice = contenders.length === 1 ? Infinity : FIRST_SLICE; ; slice *= SLICE_GROWTH) {
-    for (const contender of running.filter((each) => each.isDue?.(searches) ?? true)) {
+    for (const contender of running.filter((each) => each.mayStart?.(searches) ?? true)) {
       const search = getOrInsert(searches, contender, () => contender.make());
       const isKnownToFail = limits.verdictOnly === true && search.isKnownToFail === true;
       if (isKnownToFail && exceededLimit() === undefined) return toResult(search, 'not-linearizable');

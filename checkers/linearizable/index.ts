@@ -18,6 +18,7 @@ import type { Model } from '../models/model.ts';
 import { examinedAnswers } from '../models/observing.ts';
 import { confirmLoss, pictureOf, buildProof } from './explain/illustrate.ts';
 import { createWrongReadExplainer } from './explain/wrong-read.ts';
+import type { PartOutcome } from './part-search.ts';
 import { searchParts, type Progress } from './parts.ts';
 import type { Calls } from './calls.ts';
 import { recordBatches, recordCalls } from './record.ts';
@@ -83,8 +84,7 @@ export interface CheckOptions extends LinearizableOptions {
 export type HistorySource = Iterable<Operation> | AsyncIterable<readonly Operation[]>;
 
 const DEFAULT_ALGORITHM = 'auto';
-/** Default of `explainMs`. All commands use it, so that they print the same explanation for a history. */
-export const UNHURRIED_MS = 100;
+const DEFAULT_EXPLAIN_MS = 100;
 
 /**
  * Decides whether a history is linearizable. A history of writes alone is linearizable whatever the system did:
@@ -139,17 +139,30 @@ async function checkParts(
   options: CheckOptions,
 ): Promise<{ readonly result: LinearizableResult; readonly parts: readonly Part[] }> {
   const begun = performance.now();
-  const identity = { model: loaded.model.name, algorithm: options.algorithm ?? DEFAULT_ALGORITHM };
+  const { model } = loaded;
+  const identity = { model: model.name, algorithm: options.algorithm ?? DEFAULT_ALGORITHM };
   try {
-    const { parts, ...searched } = await searchHistory(history, loaded, options);
-    return { result: { ...identity, ...searched, tookMs: performance.now() - begun }, parts };
+    const { parts, outcomes } = await searchHistory(history, loaded, options);
+    const keys = parts.map((part, position) => keyResult(model, part, outcomes[position]));
+    const judged = outcomes.reduce((sum, outcome) => sum + outcome.judged, 0);
+    const result = {
+      ...identity,
+      valid: worst(keys.map((key) => key.valid)),
+      why: null,
+      operations: parts.reduce((sum, part) => sum + sizeOf(part).length, 0),
+      examined: examinedAnswers(judged, model),
+      configurations: keys.reduce((sum, key) => sum + key.configurations, 0),
+      keys,
+      tookMs: performance.now() - begun,
+    };
+    return { result, parts };
   } catch (error) {
     if (!(error instanceof ModelError)) throw error;
     const unchecked = {
       valid: 'unknown',
       why: error.message,
       operations: 0,
-      examined: examinedAnswers(0, loaded.model),
+      examined: examinedAnswers(0, model),
       configurations: 0,
       keys: [],
     } as const;
@@ -161,17 +174,10 @@ async function searchHistory(
   history: HistorySource,
   loaded: LoadedModel,
   options: CheckOptions,
-): Promise<Omit<LinearizableResult, 'model' | 'algorithm' | 'tookMs'> & { readonly parts: readonly Part[] }> {
-  const { init, algorithm = DEFAULT_ALGORITHM, memoryBytes = DEFAULT_MEMORY_BYTES } = options;
-  const {
-    timeoutMs = DEFAULT_TIMEOUT_MS,
-    threads,
-    onProgress,
-    witness = false,
-    explain = true,
-    explainMs = UNHURRIED_MS,
-    without = [],
-  } = options;
+): Promise<{ readonly parts: readonly Part[]; readonly outcomes: readonly PartOutcome[] }> {
+  const { init, algorithm = DEFAULT_ALGORITHM, without = [], threads, onProgress } = options;
+  const { memoryBytes = DEFAULT_MEMORY_BYTES, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const { witness = false, explain = true, explainMs = DEFAULT_EXPLAIN_MS } = options;
   const { model } = loaded;
   // A wrong `init` must fail before a long history is read.
   guarded(model, 'init', undefined, () => model.init(init));
@@ -182,19 +188,7 @@ async function searchHistory(
       throw withPlace(error, { model, init }, operationsIn(parts));
     },
   );
-  const keys = parts.map((part, position) => keyResult(model, part, outcomes[position]));
-  return {
-    valid: worst(keys.map((key) => key.valid)),
-    why: null,
-    operations: parts.reduce((sum, part) => sum + sizeOf(part).length, 0),
-    examined: examinedAnswers(
-      outcomes.reduce((sum, { judged }) => sum + judged, 0),
-      model,
-    ),
-    configurations: keys.reduce((sum, key) => sum + key.configurations, 0),
-    keys,
-    parts,
-  };
+  return { parts, outcomes };
 }
 
 function record(history: HistorySource, model: Model): Calls | Promise<Calls> {
@@ -244,23 +238,22 @@ export function linearizable(
 
 async function checkAndExplain(history: History, options: CheckOptions): Promise<Verdict> {
   const { init, memoryBytes = DEFAULT_MEMORY_BYTES, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  // Proofs must end within half of the time limit, so that they cannot time out this checker or delay the others.
+  // Building proofs must end within half of the time limit, so that it cannot time out this checker.
   const deadline = performance.now() + timeoutMs / 2;
   const limits = { memoryBytes, remainingMs: () => deadline - performance.now() };
   const loaded = await loadModel(options.model);
   const { result, parts } = await checkParts(history, loaded, options);
-  // Reports group equal problems, and show the proof of the first only.
+  // A proof is a longest order and a second opinion. Reports show it only for the first problem of each kind.
   const provenKinds = new Set<string>();
-  const explainWrongRead = createWrongReadExplainer(history, { model: loaded.model, init });
+  const started = { model: loaded.model, init };
+  const explainWrongRead = createWrongReadExplainer(history, started);
   const problems = problemsOf(result, (key) => {
     const confirmed = confirmLoss(key, history);
     const problem = { ...problemOf(confirmed), ...pictureOf(confirmed, history), ...explainWrongRead(key) };
     if (problem.kind === undefined || provenKinds.has(problem.kind)) return problem;
     provenKinds.add(problem.kind);
-    return {
-      ...problem,
-      ...buildProof(key, parts[result.keys.indexOf(key)], { model: loaded.model, init }, limits),
-    };
+    const part = parts[result.keys.indexOf(key)];
+    return { ...problem, ...buildProof(key, part, started, limits) };
   });
   const { valid, examined } = result;
   const verdict = { valid, summary: summaryOf(result), problems, examined, details: detailsOf(result) };

@@ -24,12 +24,13 @@ import { modelOfKey, type StartedModel } from './split.ts';
 interface PendingCall {
   readonly number: number;
   readonly operation: ModelOperation;
-  /** Undefined while the call is open. */
-  end: 'ok' | 'fail' | 'info' | undefined;
+  outcome: 'open' | 'ok' | 'fail' | 'info';
   result: Json | undefined;
-  /** Index of the completion. */
+  /** Index of the completion, once the call has ended. */
   returned: number;
 }
+
+type ClientEntry = Operation & { readonly process: number };
 
 /** An entry that waits for earlier calls on its key. */
 interface Waiting {
@@ -66,8 +67,9 @@ class LiveKey {
   /** Replaces the frontier by its much smaller saved form. False if the key has waiting entries or open calls. */
   suspend(): boolean {
     if (this.#waiting.length > 0) return false;
-    this.#suspended = this.#frontier?.suspend();
-    if (this.#suspended === undefined) return this.#frontier === undefined;
+    if (this.#frontier === undefined) return true;
+    this.#suspended = this.#frontier.suspend();
+    if (this.#suspended === undefined) return false;
     this.#frontier = undefined;
     return true;
   }
@@ -79,7 +81,7 @@ class LiveKey {
   proceed(): number | undefined {
     while (this.#next < this.#waiting.length) {
       const { call, isReturn } = this.#waiting[this.#next];
-      if (call.end === undefined) break;
+      if (call.outcome === 'open') break;
       this.#next++;
       this.#frontier ??= new LiveFrontier(modelOfKey(this.#model, this.key), this.#suspended);
       if (isReturn) this.#frontier.return(call.number);
@@ -98,9 +100,10 @@ class LiveKey {
   }
 }
 
-function invoke(frontier: LiveFrontier, { number, operation, end, result, returned }: PendingCall): void {
-  if (end === 'ok') frontier.invoke(number, { ...operation, result }, returned);
-  if (end === 'info') frontier.invokeCrashed(operation);
+/** A call that failed had no effect, so the frontier never sees it. */
+function invoke(frontier: LiveFrontier, { number, operation, outcome, result, returned }: PendingCall): void {
+  if (outcome === 'ok') frontier.invoke(number, { ...operation, result }, returned);
+  if (outcome === 'info') frontier.invokeCrashed(operation);
 }
 
 export interface OnlineOptions extends StartedModel {
@@ -116,8 +119,9 @@ export class OnlineLinearizability implements OnlineCheck {
   readonly #active = new Set<LiveKey>();
   /** The open call of each process, with its key. */
   readonly #open = new Map<number, { readonly call: PendingCall; readonly key: LiveKey }>();
+  /** For built-in models, marks the calls that the system refused as failed. */
   readonly #refusals: Refusals | undefined;
-  #calls = 0;
+  #callCount = 0;
 
   constructor(options: OnlineOptions) {
     this.#options = options;
@@ -135,7 +139,7 @@ export class OnlineLinearizability implements OnlineCheck {
 
   finish(): Violation | undefined {
     for (const { call, key } of this.#open.values()) {
-      call.end = 'info';
+      call.outcome = 'info';
       const violation = this.#proceed(key);
       if (violation !== undefined) return violation;
     }
@@ -147,13 +151,13 @@ export class OnlineLinearizability implements OnlineCheck {
     return [...this.#keys.values()].every((key) => key.isExact);
   }
 
-  #invoke({ f, value, key, process }: Operation & { readonly process: number }): void {
+  #invoke({ f, value, key, process }: ClientEntry): void {
     const live = this.#activateKey(key);
     const operation = { f, argument: value, result: undefined, ...(key === undefined ? {} : { key }) };
     const call: PendingCall = {
-      number: this.#calls++,
+      number: this.#callCount++,
       operation,
-      end: undefined,
+      outcome: 'open',
       result: undefined,
       returned: 0,
     };
@@ -161,17 +165,12 @@ export class OnlineLinearizability implements OnlineCheck {
     this.#open.set(process, { call, key: live });
   }
 
-  #complete({
-    type,
-    value,
-    index,
-    process,
-  }: Operation & { readonly process: number }): Violation | undefined {
+  #complete({ type, value, index, process }: ClientEntry): Violation | undefined {
     const open = this.#open.get(process);
     if (open === undefined || type === 'invoke') return undefined;
     this.#open.delete(process);
     const { call, key } = open;
-    call.end = type;
+    call.outcome = type;
     call.returned = index;
     call.result = type === 'ok' ? value : undefined;
     if (type === 'ok') key.wait({ call, isReturn: true });
@@ -188,6 +187,7 @@ export class OnlineLinearizability implements OnlineCheck {
     const partKey = this.#options.split === false ? undefined : key;
     const name = partKey === undefined ? '' : canonical(partKey);
     const live = getOrInsert(this.#keys, name, () => new LiveKey(partKey, this.#options));
+    // Deleting and adding moves the key to the end of the set.
     this.#active.delete(live);
     this.#active.add(live);
     if (this.#active.size > ACTIVE_MAX) this.#suspendOne();
@@ -196,10 +196,9 @@ export class OnlineLinearizability implements OnlineCheck {
 
   /** Suspends the least recently used key. A busy key is tried again later. */
   #suspendOne(): void {
-    for (const key of this.#active) {
-      this.#active.delete(key);
-      if (!key.suspend()) this.#active.add(key);
-      return;
-    }
+    const [oldest] = this.#active;
+    this.#active.delete(oldest);
+    const isSuspended = oldest.suspend();
+    if (!isSuspended) this.#active.add(oldest);
   }
 }

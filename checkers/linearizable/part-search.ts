@@ -14,7 +14,7 @@ import { Explainer, NOTHING_EXPLAINED, type Explanation } from './explain/explai
 import type { Algorithm, Reduction, SearchLimits } from './search.ts';
 import { modelOfPart, type Part, type StartedModel } from './split.ts';
 import { GAVE_UP } from './deadline.ts';
-import { isFailure, stepsSpent } from './explain/trials.ts';
+import { stepsSpent } from './explain/trials.ts';
 
 export interface PartSettings {
   readonly algorithm: Algorithm;
@@ -54,7 +54,7 @@ const STEPS_PER_MS = 5000;
 /** An explanation may take this many times the steps of the verdict. */
 const EXPLANATION_STEPS_FACTOR = 5;
 
-/** One `Sample` for all parts of a check, which share their settings. One for each part would cost too much. */
+/** Counting `judged` needs a costly `Sample`. All parts of a check share it, as they do `settings`. */
 const samples = new WeakMap<PartSettings, Sample>();
 
 /** Decides one part, within one time slice if one is given. If the model has a bug, the outcome is `unknown`. */
@@ -119,38 +119,29 @@ class PartCheck {
     };
     const found = this.#decider.decide(this.#calls, options);
     if (found.kind === 'none') return emptyOutcome(found.why);
-    const explainer =
-      isFailure(found) === false ? undefined : this.#explainer(stepsSpent(this.#calls, found));
-    return found.kind === 'monitor'
-      ? this.#monitorOutcome(found, explainer)
-      : this.#searchOutcome(found, explainer);
+    return found.kind === 'monitor' ? this.#monitorOutcome(found) : this.#searchOutcome(found);
   }
 
-  #monitorOutcome(found: MonitorFound, explainer: Explainer | undefined): PartOutcome {
+  #monitorOutcome(found: MonitorFound): PartOutcome {
     const { by, verdict } = found;
     const base = { ...BLANK, by };
     if (!verdict.valid)
-      return { ...base, valid: false, ...explainer?.failure(found, this.#settings.algorithm) };
+      return { ...base, valid: false, ...this.#explainer(found)?.failure(found, this.#settings.algorithm) };
     return { ...base, valid: true, order: this.#settings.witness ? this.#witness(verdict.order) : [] };
   }
 
-  #searchOutcome(found: SearchFound, explainer: Explainer | undefined): PartOutcome {
+  #searchOutcome(found: SearchFound): PartOutcome {
     const { by, decision, configurations, search } = found;
     const base = { ...BLANK, by, configurations };
     switch (decision) {
       case 'linearizable':
         return { ...base, valid: true, order: this.#settings.witness ? search.longest() : [] };
       case 'not-linearizable':
-        return { ...base, valid: false, ...explainer?.failure(found, this.#settings.algorithm) };
+        return { ...base, valid: false, ...this.#explainer(found)?.failure(found, this.#settings.algorithm) };
       default: {
         const limit = decision === 'undecided' ? undefined : decision;
-        return {
-          ...base,
-          valid: 'unknown',
-          why: GAVE_UP[decision],
-          limit,
-          ...explainer?.partialProgress(search),
-        };
+        const progress = this.#explainer(found)?.partialProgress(search);
+        return { ...base, valid: 'unknown', why: GAVE_UP[decision], limit, ...progress };
       }
     }
   }
@@ -164,8 +155,10 @@ class PartCheck {
     return found.kind === 'search' && found.decision === 'linearizable' ? found.search.longest() : [];
   }
 
-  #explainer(verdictSteps: number): Explainer | undefined {
+  /** Undefined if the caller wants only the verdict. */
+  #explainer(found: MonitorFound | SearchFound): Explainer | undefined {
     if (!this.#settings.explain) return undefined;
+    const verdictSteps = stepsSpent(this.#calls, found);
     const { explainMs, memoryBytes } = this.#settings;
     const steps = Math.max(EXPLANATION_STEPS_FACTOR * verdictSteps, STEPS_PER_MS * explainMs);
     return new Explainer(this.#calls, this.#decider, { steps, memoryBytes, remainingMs: this.#remainingMs });

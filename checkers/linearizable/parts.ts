@@ -21,9 +21,7 @@ import { sizeOf, type Part } from './split.ts';
 import { searchInWorkers, type PoolRequest } from './worker-pool.ts';
 import { TIMED_OUT } from '../../harness/history/time-up.ts';
 
-/**
- * Steps of a part's first time slice, some tenths of a second at most. Each further one is SLICE_GROWTH times longer.
- */
+/** Steps of a part's first time slice, which take some tenths of a second at most. */
 const FIRST_SLICE = 1 << 18;
 const SLICE_GROWTH = 8;
 /**
@@ -59,7 +57,6 @@ export interface PartsRequest {
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
-/** One search of all parts: the outcomes so far, and the remaining work. */
 class PartsSearch {
   readonly #parts: readonly Part[];
   readonly #request: PartsRequest;
@@ -79,12 +76,13 @@ class PartsSearch {
   }
 
   async run(): Promise<readonly PartOutcome[]> {
-    let waiting = [...orderBy(new Int32Array(this.#parts.map((part) => sizeOf(part).length)))];
+    const sizes = new Int32Array(this.#parts.map((part) => sizeOf(part).length));
+    let waiting = [...orderBy(sizes)];
     for (let slice = FIRST_SLICE; waiting.length > 0; slice *= SLICE_GROWTH) {
       // A single part need not share the time with others.
       await this.#searchAll(waiting, waiting.length === 1 ? Infinity : slice);
       if (this.#invalid > 0 || !this.#hasTimeLeft) break;
-      waiting = waiting.filter((position) => this.#outcomes[position].limit === 'steps');
+      waiting = waiting.filter((partIndex) => this.#outcomes[partIndex].limit === 'steps');
     }
     if (this.#invalid === 0) return this.#outcomes;
     return this.#outcomes.map((outcome) =>
@@ -93,26 +91,26 @@ class PartsSearch {
   }
 
   /** Gives each part a time slice of this many steps. */
-  async #searchAll(positions: readonly number[], steps: number): Promise<void> {
+  async #searchAll(partIndices: readonly number[], steps: number): Promise<void> {
     const { reference } = this.#request.loaded;
     // A model that was given as a value cannot be sent to a worker.
     if (reference === undefined) {
-      for (const position of positions)
-        this.#searchLocally(position, { steps, remainingMs: () => this.#deadline.remainingMs });
+      for (const partIndex of partIndices)
+        this.#searchLocally(partIndex, { steps, remainingMs: () => this.#deadline.remainingMs });
       return;
     }
     // A string names a built-in model. A user's module may never return, so it runs only in workers.
     const isBuiltIn = typeof reference === 'string';
-    const rest: number[] = [];
-    for (const position of positions) {
-      const isDone = isBuiltIn && this.#tryLocally(position, steps);
-      if (!isDone) rest.push(position);
+    const forWorkers: number[] = [];
+    for (const partIndex of partIndices) {
+      const isDone = isBuiltIn && this.#tryLocally(partIndex, steps);
+      if (!isDone) forWorkers.push(partIndex);
     }
-    if (rest.length > 0 && this.#hasTimeLeft) await this.#searchInWorkers(rest, steps, reference);
+    if (forWorkers.length > 0 && this.#hasTimeLeft) await this.#searchInWorkers(forWorkers, steps, reference);
   }
 
   #searchInWorkers(
-    rest: readonly number[],
+    forWorkers: readonly number[],
     steps: number,
     reference: PoolRequest['reference'],
   ): Promise<void> {
@@ -120,43 +118,45 @@ class PartsSearch {
       reference,
       settings: this.#request.settings,
       threads: this.#request.threads ?? availableParallelism(),
-      parts: rest.map((position) => this.#parts[position]),
+      parts: forWorkers.map((partIndex) => this.#parts[partIndex]),
       steps,
       deadline: this.#deadline,
       graceMs: Math.max(GRACE_MS_MIN, GRACE_FRACTION * this.#request.timeoutMs),
-      onOutcome: (place, outcome) => this.#record(rest[place], outcome),
+      onOutcome: (place, outcome) => this.#record(forWorkers[place], outcome),
     });
   }
 
   /** Tries the part's time slice in the calling thread. False if that thread's time ran out first. */
-  #tryLocally(position: number, steps: number): boolean {
+  #tryLocally(partIndex: number, steps: number): boolean {
     const begun = absoluteNow();
     const end = Math.min(this.#localDeadline, begun + LOCAL_PART_MS, this.#deadline.moment);
     const remainingMs = (): number => end - absoluteNow();
-    if (this.#searchLocally(position, { steps, remainingMs }) === 'deadline') return false;
-    const { valid, configurations } = this.#outcomes[position];
-    const isTrivial =
-      valid === true && configurations === 0 && sizeOf(this.#parts[position]).length <= TRIVIAL_CALLS;
+    if (this.#searchLocally(partIndex, { steps, remainingMs }) === 'deadline') return false;
+    const { valid, configurations } = this.#outcomes[partIndex];
+    const isPassedByMonitor = valid === true && configurations === 0;
+    const isTrivial = isPassedByMonitor && sizeOf(this.#parts[partIndex]).length <= TRIVIAL_CALLS;
     if (isTrivial) this.#localDeadline += absoluteNow() - begun;
     return true;
   }
 
-  #searchLocally(position: number, slice: TimeSlice): PartOutcome['limit'] {
+  /** Returns the limit that ended the search, if any. */
+  #searchLocally(partIndex: number, slice: TimeSlice): PartOutcome['limit'] {
     const { loaded, settings } = this.#request;
     if (slice.remainingMs() < 0) return 'deadline';
-    const part = this.#parts[position];
+    const part = this.#parts[partIndex];
     const outcome = searchPart(part, loaded.model, settings, () => this.#deadline.remainingMs, slice);
     // If time ran out, a worker starts this part again. Drop the outcome, because it depends on this thread's speed.
-    if (outcome.limit !== 'deadline' || !this.#hasTimeLeft) this.#record(position, outcome);
+    const goesToWorker = outcome.limit === 'deadline' && this.#hasTimeLeft;
+    if (!goesToWorker) this.#record(partIndex, outcome);
     return outcome.limit;
   }
 
-  #record(position: number, outcome: PartOutcome): void {
-    const earlier = this.#outcomes[position];
+  #record(partIndex: number, outcome: PartOutcome): void {
+    const earlier = this.#outcomes[partIndex];
     // If a later slice ended early, the longer order of the earlier slice stays as the evidence.
     const isOrderShorter = outcome.valid === 'unknown' && outcome.order.length < earlier.order.length;
     const { limit, why = '' } = outcome;
-    this.#outcomes[position] = isOrderShorter ? { ...earlier, limit, why } : outcome;
+    this.#outcomes[partIndex] = isOrderShorter ? { ...earlier, limit, why } : outcome;
     if (outcome.valid === 'unknown') return;
     this.#decided++;
     if (!outcome.valid) this.#invalid++;

@@ -117,8 +117,7 @@ export interface LinearizableResult {
 const OTHERS_SHOWN = 2;
 /** A core with more operations is not listed in words. */
 const CORE_SHOWN = 6;
-/** An explanation quotes only one operation with a longer text. Reads of a long list all look alike. */
-const QUOTED_MAX = 40;
+const SHORT_TEXT_MAX = 40;
 const NOT_MINIMAL_NOTE = 'these operations are impossible together; some may be unnecessary';
 /** Number of operations shown from the end of a linearization. */
 const LAST_SHOWN = 5;
@@ -158,9 +157,8 @@ export function keyResult(model: Model, part: Part, outcome: PartOutcome): KeyRe
     window: null,
     configurations,
   };
-  return valid === true && outcome.order.length === 0
-    ? withoutEvidence
-    : withEvidence(withoutEvidence, model, part.calls, outcome);
+  const hasEvidence = valid !== true || outcome.order.length > 0;
+  return hasEvidence ? withEvidence(withoutEvidence, model, part.calls, outcome) : withoutEvidence;
 }
 
 function withEvidence(base: KeyResult, model: Model, calls: Calls, outcome: PartOutcome): KeyResult {
@@ -188,7 +186,7 @@ function withEvidence(base: KeyResult, model: Model, calls: Calls, outcome: Part
   };
 }
 
-/** From the first invocation among these calls to the first return. One of them had to take effect in between. */
+/** From the earliest invocation among these calls to the return of the first in the list. */
 function windowOf({ columns }: Calls, calls: readonly number[]): readonly [number, number] | null {
   const { invokedAt, returnedAt } = columns;
   if (calls.length === 0) return null;
@@ -233,7 +231,6 @@ export function wrongKeys(result: LinearizableResult): KeyResult[] {
   return keys.sort((left, right) => coreSize(left) - coreSize(right));
 }
 
-/** Explains why a key is invalid or undecided. */
 export function problemOf(key: KeyResult): Problem {
   return key.valid === false ? failureProblem(key) : unknownProblem(key);
 }
@@ -242,12 +239,9 @@ function failureProblem(key: KeyResult): Problem {
   // The strongest evidence comes first, because the rest is cut off where there is little room.
   const quote = createQuoter(key.diagnosis?.labels);
   const rejection = describeRejection(key, quote);
-  const evidence = [
-    ...rejection,
-    ...describeCore(key, quote),
-    ...describePrefix(key),
-    ...(rejection.length === 0 ? [] : describeDeadEnd(key, quote)),
-  ];
+  const evidence = [...rejection, ...describeCore(key, quote), ...describePrefix(key)];
+  const orderReachesCulprit = rejection.length > 0;
+  if (orderReachesCulprit) evidence.push(...describeDeadEnd(key, quote));
   const explanation = [
     ...(evidence.length > 0 ? evidence : ['No order of the operations explains their results.']),
     'A single server that runs one operation at a time could not have returned these results.',
@@ -256,8 +250,7 @@ function failureProblem(key: KeyResult): Problem {
     title: `${nameOf(key)} is not linearizable`,
     explanation: explanation.join(' '),
     operations: indicesOf([...key.core, ...key.last, ...key.stuck]),
-    ...(key.window === null ? {} : { window: key.window }),
-    ...(key.key === null ? {} : { key: key.key }),
+    ...defined({ window: key.window ?? undefined, key: key.key ?? undefined }),
     ...(key.diagnosis === undefined ? {} : diagnosisFields(key.diagnosis, key.core)),
   };
 }
@@ -266,7 +259,8 @@ function diagnosisFields(diagnosis: Diagnosis, core: KeyResult['core']): Partial
   const { kind, culprit, subject, mismatch, shown, labels, missed, missedAgain } = diagnosis;
   return {
     kind,
-    // Known failures match on `namedAs`. It keeps the original kind, because shrinking may drop the later reads.
+    // If later reads missed the write too, it is lost. Shrinking may drop those reads, so the name by which a known
+    // failure is recognized (`namedAs`) keeps the original kind.
     ...(missedAgain && { kind: 'lost write', namedAs: kind }),
     sentence: formatDiagnosis(`${capitalized(subject)} by process ${culprit.process}`, diagnosis),
     culprit: culprit.invoked,
@@ -351,11 +345,14 @@ function describeAlternatives(alternatives: readonly OperationEvidence[], quote:
 
 type Quoter = (operation: OperationEvidence) => string;
 
-/** Names the operations of one explanation, for example `process 4's read → 5 (index 86–88)`. */
+/**
+ * Names the operations of one explanation, as in `process 4's read → 5 (index 86–88)`. The quoter remembers whether it
+ * has quoted a long text, and leaves out later ones, because the reads of a long list all look alike.
+ */
 function createQuoter(excerpts: Diagnosis['labels'] = {}): Quoter {
   let longTexts = 0;
   return ({ process, text, invoked, returned }) => {
-    const isLong = text.length > QUOTED_MAX || invoked in excerpts;
+    const isLong = text.length > SHORT_TEXT_MAX || invoked in excerpts;
     if (isLong) longTexts++;
     const isOmitted = isLong && longTexts > 1;
     const where = returned === null ? `${invoked}, crashed` : `${invoked}–${returned}`;

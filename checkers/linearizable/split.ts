@@ -39,8 +39,8 @@ export function withoutSilent(calls: Calls, model: Model): Calls {
 
 /** Splits by key, and within a key by `Model.partition` if each operation has a part. Reorders `calls` in place. */
 export function splitCalls(calls: Calls, model: Model): Part[] {
-  const isWhole = model.partition === undefined && calls.columns.key.every((key) => key === ABSENT);
-  if (isWhole && calls.length > 0) return [{ key: undefined, calls }];
+  const isOnePart = model.partition === undefined && calls.columns.key.every((key) => key === ABSENT);
+  if (isOnePart && calls.length > 0) return [{ key: undefined, calls }];
   const parts = new PartNumbers(calls, partitionCalls(calls, model));
   const starts = parts.starts();
   const sorted = sortByPart(calls, parts.ofCall, starts);
@@ -74,14 +74,12 @@ class PartView implements Part {
   }
 }
 
+/** Counts the calls of a part without creating its `Calls`. */
 export function sizeOf(part: Part): Pick<Calls, 'length' | 'completed'> {
   return part instanceof PartView ? part : part.calls;
 }
 
-/**
- * For each call, the number of its part within its key, or WHOLE if the key is one part. Undefined if every key is
- * one part.
- */
+/** For each call, the id of its part within its key, or WHOLE. Undefined if the model has no `partition`. */
 function partitionCalls(calls: Calls, model: Model): Int32Array | undefined {
   if (model.partition === undefined) return undefined;
   const { key } = calls.columns;
@@ -139,13 +137,11 @@ function keyOf({ values }: Calls, key: number, part: number): Json | undefined {
 
 /** Puts the calls of each part together, in order of invocation. */
 function sortByPart(calls: Calls, partOfCall: Int32Array, starts: Int32Array): Calls {
-  if (starts.length <= 2) return calls;
-  const places = starts.slice();
+  const partCount = starts.length - 1;
+  if (partCount <= 1) return calls;
+  const nextPlace = starts.slice();
   const order = new Int32Array(calls.length);
-  for (let call = 0; call < calls.length; call++) {
-    const part = partOfCall[call];
-    order[places[part]++] = call;
-  }
+  for (let call = 0; call < calls.length; call++) order[nextPlace[partOfCall[call]]++] = call;
   return calls.reorder(order);
 }
 
@@ -162,6 +158,7 @@ export function modelOfPart(started: StartedModel, { key, calls }: Part): Starte
   if (key !== undefined) return modelOfKey(started, key);
   const keys = new Set(calls.columns.key);
   if (keys.size === 0 || keys.has(ABSENT)) return started;
+  // The history has keys but was not split, so the state must combine the states of all keys.
   const names = [...keys].map((keyId) => calls.values.at(keyId));
   return { model: defineModel(productModel(model, init, names)), init: undefined };
 }

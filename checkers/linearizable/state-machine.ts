@@ -76,13 +76,12 @@ export class StateMachine {
   /** Whether some step led to several states. Until then, every state of the machine is one state of the model. */
   hasChoices = false;
   readonly #states: unknown[] = [];
+  /** What `Model.key` returned for each state when it was new. */
   readonly #keys: (string | number)[] = [];
-  /**
-   * Numbers of states by key, or by the state itself if it is a primitive. Composite states and sets of states are
-   * found by their text.
-   */
-  readonly #ids = new Map<unknown, number>();
-  readonly #composites = new Map<string | number, number>();
+  /** Numbers of states by `Model.key`, or by the state itself if it is a primitive. */
+  readonly #idsByKey = new Map<unknown, number>();
+  /** Numbers of JSON states and of sets of states. They have their own map, so that no string state equals a text. */
+  readonly #idsByText = new Map<string | number, number>();
   readonly #operations: ModelOperation[] = [];
   readonly #flags: number[] = [];
   readonly #resultlessClasses: (number | undefined)[] = [];
@@ -124,12 +123,9 @@ export class StateMachine {
 
   classOf(operation: ModelOperation): number {
     const { f, argument, result, key } = operation;
-    const name = canonical([
-      f,
-      argument,
-      result === undefined ? [] : [result],
-      key === undefined ? [] : [key],
-    ]);
+    // JSON has no undefined, and an unknown result must differ from null.
+    const asList = (value: Json | undefined): Json[] => (value === undefined ? [] : [value]);
+    const name = canonical([f, argument, asList(result), asList(key)]);
     return getOrInsert(this.#classes, name, () => this.#newClass(operation));
   }
 
@@ -171,9 +167,7 @@ export class StateMachine {
     return (this.#flags[operationClass] & PURE) !== 0;
   }
 
-  /**
-   * Whether operations of this class are allowed in every state and always lead to the same state (`Model.blind`).
-   */
+  /** Whether operations of this class are allowed in every state and always lead to the same state (`Model.blind`). */
   isBlind(operationClass: number): boolean {
     return (this.#flags[operationClass] & BLIND) !== 0;
   }
@@ -184,12 +178,8 @@ export class StateMachine {
     if (known !== NOT_STORED) return known === 1;
     const first = this.#operations[a];
     const second = this.#operations[b];
-    const answer = guarded(
-      this.model,
-      'commutes',
-      first,
-      () => this.model.commutes?.(first, second) === true,
-    );
+    const { model } = this;
+    const answer = guarded(model, 'commutes', first, () => model.commutes?.(first, second) === true);
     this.#commuting.set(a, b, answer ? 1 : 0);
     return answer;
   }
@@ -256,19 +246,15 @@ export class StateMachine {
     assert(state < this.#states.length, 'a step starts in a state that was reached');
     const operation = this.#operations[operationClass];
     const before = this.#states[state];
-    if (before instanceof StateSet) {
-      const nexts = before.states.map((each) => this.step(each, operationClass));
-      return this.#oneOf(nexts.filter((next) => next !== ILLEGAL));
-    }
+    if (before instanceof StateSet)
+      return this.#oneOf(before.states.map((each) => this.step(each, operationClass)));
     const next = this.#askModel(state, operation);
     this.#requireAsDeclared(next, state, operationClass, operation);
     this.stepsAsked++;
-    this.stepsTaken +=
-      COMPUTED_STEP_COST +
-      Math.floor((sizeOf(operation.argument) + sizeOf(operation.result)) / CHARACTERS_PER_STEP);
-    if (this.stepsAsked <= VERIFIED_FIRST_STEPS || this.stepsAsked % VERIFIED_STEP_INTERVAL === 0) {
+    const characters = sizeOf(operation.argument) + sizeOf(operation.result);
+    this.stepsTaken += COMPUTED_STEP_COST + Math.floor(characters / CHARACTERS_PER_STEP);
+    if (this.stepsAsked <= VERIFIED_FIRST_STEPS || this.stepsAsked % VERIFIED_STEP_INTERVAL === 0)
       this.#requireSame(next, this.#askModel(state, operation), state, operation);
-    }
     return next;
   }
 
@@ -279,12 +265,12 @@ export class StateMachine {
     this.#requireUnchanged(state, operation);
     if (after === undefined || after instanceof Rejection) return ILLEGAL;
     if (after === before) return state;
+    // A model may return these by mistake to reject a step. They would count as states, and hide violations.
     if (after === false || after === null)
       refuseFalseState(this.model, { initial: this.#states[this.initial], before, operation, after });
     if (!(after instanceof Choice)) return this.#internIfAdmitted(after, operation);
     this.hasChoices = true;
-    const nexts = after.states.map((each) => this.#internIfAdmitted(each, operation));
-    return this.#oneOf(nexts.filter((next) => next !== ILLEGAL));
+    return this.#oneOf(after.states.map((each) => this.#internIfAdmitted(each, operation)));
   }
 
   /** The state's number, or ILLEGAL if the model's `Foresight` rules it out. */
@@ -292,30 +278,30 @@ export class StateMachine {
     if (this.#foresight === undefined) return this.#intern(state);
     const admitted = guarded(this.model, 'foresee', operation, () => this.#foresight?.admits(state) ?? true);
     if (!admitted) return ILLEGAL;
+    // The foresight may name one state that stands in for all that are equivalent to this one.
     return this.#intern(
       guarded(this.model, 'foresee', operation, () => this.#foresight?.standIn?.(state) ?? state),
     );
   }
 
-  /** The state in which any of these is possible. */
+  /** The state in which any of the legal ones among these is possible. ILLEGAL if there is none. */
   #oneOf(states: readonly number[]): number {
     const members = new Set<number>();
     for (const state of states) {
+      if (state === ILLEGAL) continue;
       const stored = this.#states[state];
       if (stored instanceof StateSet) for (const each of stored.states) members.add(each);
       else members.add(state);
     }
     const sorted = [...members].sort((a, b) => a - b);
     if (sorted.length < 2) return sorted.at(0) ?? ILLEGAL;
-    return this.#internByKey(this.#composites, `one of ${sorted.join()}`, () => new StateSet(sorted));
+    return this.#internByKey(this.#idsByText, `one of ${sorted.join()}`, () => new StateSet(sorted));
   }
 
-  /**
-   * A search relies on what the model declares about its operations. A false declaration would make the verdict
-   * wrong.
-   */
+  /** A search relies on what the model declares about its operations. A false declaration gives a wrong verdict. */
   #requireAsDeclared(next: number, state: number, operationClass: number, operation: ModelOperation): void {
     const isChanged = next !== ILLEGAL && next !== state;
+    // With a foresight, ILLEGAL need not come from the model's step.
     const isForbidden = next === ILLEGAL && this.#foresight === undefined;
     const isFalselyPure = isChanged && this.isPure(operationClass);
     const isFalselyBlind = isForbidden && this.isBlind(operationClass);
@@ -351,10 +337,12 @@ export class StateMachine {
   }
 
   #intern(state: unknown): number {
-    if (this.model.key !== undefined) return this.#internByKey(this.#ids, this.#keyOf(state), () => state);
-    if (typeof state !== 'object' || state === null) return this.#internByKey(this.#ids, state, () => state);
+    if (this.model.key !== undefined)
+      return this.#internByKey(this.#idsByKey, this.#keyOf(state), () => state);
+    if (typeof state !== 'object' || state === null)
+      return this.#internByKey(this.#idsByKey, state, () => state);
     const key = guarded(this.model, 'step', undefined, () => canonical(state as Json));
-    return this.#internByKey(this.#composites, key, () => {
+    return this.#internByKey(this.#idsByText, key, () => {
       if (isPlain(state)) return deepFreeze(state);
       throw new ModelError(
         `the model ${this.model.name} has a state that is not JSON (${constructorOf(state)}), ` +

@@ -26,7 +26,7 @@ export interface Checkpoint {
 interface Moment {
   readonly invoked: number;
   readonly open: readonly number[];
-  /** The first `dueCount` calls of `due` have returned since the checkpoint. */
+  /** The updates that have returned since the checkpoint are the first `dueCount`. Later moments extend the list. */
   readonly due: readonly number[];
   readonly dueCount: number;
 }
@@ -35,14 +35,14 @@ export interface Bridge {
   readonly moment: Moment;
   /** NO_READ for the updates after the last read. */
   readonly read: number;
-  /** `chosen` has the open and crashed calls of the bridge, and `crashed` counts the crashed ones among them. */
+  /** The open and crashed updates of the bridge, and the number of crashed ones among them. */
   readonly chosen: readonly number[];
   readonly crashed: number;
 }
 
 export const NO_READ = -1;
 
-interface Request {
+interface BridgeQuery {
   readonly from: Checkpoint;
   readonly effort: Effort;
   readonly spend: Spend;
@@ -95,7 +95,7 @@ export class Bridges {
   /** Reports bridges from the checkpoint. Returns false if the effort may have left some out. */
   find(from: Checkpoint, effort: Effort, spend: Spend, report: (bridge: Bridge) => void): boolean {
     const { calls, amounts, isRead } = this.#ledger;
-    const request = { from, effort, spend, report };
+    const query = { from, effort, spend, report };
     const sums = from.found.values.slice();
     const due: number[] = [];
     let { invoked, open } = from;
@@ -107,16 +107,17 @@ export class Bridges {
       this.latestReturn = Math.max(this.latestReturn, now);
       if (!spend(1 + openNow.length)) return false;
       const moment = { invoked, open: openNow, due, dueCount: due.length };
-      const reads = openNow.length === 0 ? [NO_READ] : openNow.filter((call) => isRead[call]);
+      const isEndOfHistory = openNow.length === 0;
+      const reads = isEndOfHistory ? [NO_READ] : openNow.filter((call) => isRead[call]);
       const fitting = reads.find((read) => this.#differenceTo(read, sums).every((value) => value === 0));
       if (fitting !== undefined && !effort.withDetours) {
         // Placing a read that already fits loses no order, because it changes nothing.
         report({ moment, read: fitting, chosen: NONE, crashed: 0 });
         return isComplete;
       }
-      if (reads.length > 0 && !this.#findAt(request, moment, reads, sums)) isComplete = false;
+      if (reads.length > 0 && !this.#reportBridgesAt(query, moment, reads, sums)) isComplete = false;
       // The first open call returns now. A read cannot be postponed further, and an update joins every later bridge.
-      if (openNow.length === 0 || isRead[openNow[0]]) return isComplete;
+      if (isEndOfHistory || isRead[openNow[0]]) return isComplete;
       const { values } = amounts[openNow[0]];
       for (let place = 0; place < sums.length; place++) sums[place] += values[place];
       due.push(openNow[0]);
@@ -124,12 +125,19 @@ export class Bridges {
     }
   }
 
-  #findAt(request: Request, moment: Moment, reads: readonly number[], sums: readonly number[]): boolean {
-    const { from, effort, spend, report } = request;
+  #reportBridgesAt(
+    query: BridgeQuery,
+    moment: Moment,
+    reads: readonly number[],
+    sums: readonly number[],
+  ): boolean {
+    const { from, effort, spend, report } = query;
     const { amounts } = this.#ledger;
-    const supplies = this.#listSupplies(from, moment, effort.crashed > 0);
+    const withCrashed = effort.crashed > 0;
+    const supplies = this.#listSupplies(from, moment, withCrashed);
     const subsets = new SubsetSum(supplies, sums.length, effort, spend);
-    let isComplete = effort.crashed > 0;
+    // Without crashed calls among the supplies, `solve` cannot notice that it has missed solutions that need them.
+    let isComplete = withCrashed;
     for (const read of reads) {
       // Of several reads with the same result, one is enough. The others fit after it.
       if (read !== reads.find((other) => amounts[other] === amounts[read])) continue;
@@ -159,6 +167,7 @@ export class Bridges {
     const add = (added: Amounts, openCalls: readonly number[], kind: number | undefined): void => {
       const crashedCalls = kind === undefined ? NONE : this.#kinds[kind];
       const firstCrashed = kind === undefined ? 0 : used[kind];
+      // Of the crashed calls that have been invoked, the earliest are used up.
       const crashed = lowerBound(crashedCalls, moment.invoked) - firstCrashed;
       const open = openCalls.length;
       if (added === returning || open + crashed === 0) return;
@@ -174,7 +183,7 @@ export class Bridges {
     return supplies;
   }
 
-  /** Adds the completed calls that begin before the first return of an open call. Returns the new number of calls. */
+  /** Inserts into `open` the completed calls that begin before its first return. Returns the next call to invoke. */
   #openNextCalls(open: number[], from: number): number {
     const { invoked, returned } = this.#ledger.calls.columns;
     let call = from;

@@ -52,7 +52,7 @@ class LedgerReader {
   readonly #amountMax: number;
   readonly #interned = new Map<string, Amounts>();
   #floor = Infinity;
-  #compared = 0;
+  #updateCount = 0;
 
   constructor(calls: Calls, machine: StateMachine, scale: number) {
     this.#calls = calls;
@@ -66,7 +66,7 @@ class LedgerReader {
 
   read(): Ledger | undefined {
     const calls = this.#calls;
-    const initial = this.#toAmounts(this.#machine.initialValue, true);
+    const initial = this.#stateToAmounts(this.#machine.initialValue);
     if (initial === undefined) return undefined;
     const classes = this.#machine.classesOf(calls);
     const firstCalls = new Map<number, number>();
@@ -89,10 +89,12 @@ class LedgerReader {
     if (access === undefined) return undefined;
     const { finds, adds = {}, floor = -Infinity } = access;
     const isRead = finds !== undefined;
-    const amounts = this.#toAmounts(isRead ? finds : adds, isRead);
+    const amounts = isRead ? this.#stateToAmounts(finds) : this.#toAmounts(adds);
     if (amounts === undefined) return undefined;
-    if (!isRead && amounts.values.some((value) => value < 0)) this.#floor = Math.min(this.#floor, floor);
-    if (!isRead && this.#compared++ < COMPARED_MAX) this.#requireAsDeclared(call, initial, amounts);
+    if (isRead) return { amounts, isRead };
+    if (amounts.values.some((value) => value < 0)) this.#floor = Math.min(this.#floor, floor);
+    if (this.#updateCount < COMPARED_MAX) this.#requireAsDeclared(call, initial, amounts);
+    this.#updateCount++;
     return { amounts, isRead };
   }
 
@@ -102,8 +104,13 @@ class LedgerReader {
     return guarded(model, 'additive', operation, () => model.additive?.(operation));
   }
 
-  /** @param needsAllFields whether the value must have every number of the state */
-  #toAmounts(value: unknown, needsAllFields: boolean): Amounts | undefined {
+  /** Undefined if the state lacks one of the numbers. */
+  #stateToAmounts(state: unknown): Amounts | undefined {
+    return this.#toAmounts(state, this.#fieldIndices.size);
+  }
+
+  /** A missing field counts as 0. Undefined unless every field is a number that can be scaled and added exactly. */
+  #toAmounts(value: unknown, fieldCountMin = 0): Amounts | undefined {
     const fields = toFields(value);
     const values: number[] = [];
     while (values.length < this.#fieldIndices.size) values.push(0);
@@ -117,7 +124,7 @@ class LedgerReader {
         return undefined;
       count++;
     }
-    if (needsAllFields && count < values.length) return undefined;
+    if (count < fieldCountMin) return undefined;
     return getOrInsert(this.#interned, values.join(), () => ({ id: this.#interned.size, values }));
   }
 
@@ -129,7 +136,8 @@ class LedgerReader {
     // A call without a result may have had no effect.
     if (next === ILLEGAL || (next === machine.initial && operation.result === undefined)) return;
     // A model that adds in floating point may leave numbers that cannot be compared.
-    const after = this.#toAmounts(machine.valueOf(next), true)?.values ?? [];
+    const after = this.#stateToAmounts(machine.valueOf(next))?.values;
+    if (after === undefined) return;
     if (after.every((value, place) => value === initial.values[place] + added.values[place])) return;
     throw new ModelError(
       `the model ${machine.model.name} declares "${describeOperation(machine.model, operation)}" to add ` +

@@ -20,7 +20,7 @@ import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import { arrange, type Arranged } from './arrange.ts';
 import { Bridges, NO_READ, type Bridge, type Checkpoint } from './bridges.ts';
 import type { Ledger } from './ledger.ts';
-import type { Effort } from './subset-sum.ts';
+import type { Effort, Spend } from './subset-sum.ts';
 
 /**
  * Prices, in units of one completed call of progress. With a high price for crashed calls, the search would never leave
@@ -49,29 +49,16 @@ interface Node {
   readonly revisits: number;
   /** Number of times that the search has looked for bridges from here. */
   attempts: number;
-  isExhausted: boolean;
+  hasAllBridges: boolean;
   /** Set once the model has refused a bridge from here. Bridges may then add updates whose sum is zero. */
   withDetours: boolean;
 }
 
-/** To cross the bridge from the node. Without a bridge: to look for more bridges. */
-interface Task {
-  readonly node: Node;
-  readonly bridge: Bridge | undefined;
-}
+type Task =
+  | { readonly kind: 'find-bridges'; readonly node: Node }
+  | { readonly kind: 'cross'; readonly node: Node; readonly bridge: Bridge };
 
-function newNode(checkpoint: Checkpoint, arranged: Arranged, parent?: Node, price = 0, revisits = 0): Node {
-  return {
-    checkpoint,
-    arranged,
-    parent,
-    price,
-    revisits,
-    attempts: 0,
-    isExhausted: false,
-    withDetours: false,
-  };
-}
+const UNEXPLORED = { attempts: 0, hasAllBridges: false, withDetours: false };
 
 /**
  * Each attempt may do more work than the last. The limit on crashed calls grows by one at first, and then doubles,
@@ -103,8 +90,8 @@ export class AdditiveSearch implements Search {
   readonly #queue: PriceQueue<Task>;
   #furthest: Node;
 
-  /** @param isRelaxed true: every update is allowed in every state, so an order proves nothing */
-  constructor(ledger: Ledger, machine: StateMachine, isRelaxed: boolean) {
+  /** A relaxed search allows every update in every state, so an order that it finds proves nothing. */
+  constructor(ledger: Ledger, machine: StateMachine, { isRelaxed }: { readonly isRelaxed: boolean }) {
     this.name = isRelaxed ? 'additive (refusals relaxed)' : 'additive';
     this.#calls = ledger.calls;
     this.#machine = machine;
@@ -112,8 +99,10 @@ export class AdditiveSearch implements Search {
     this.#bridges = new Bridges(ledger);
     this.#returns = ledger.calls.columns.returned.toSorted();
     this.#queue = new PriceQueue(-ledger.calls.length - 1);
-    this.#furthest = newNode(this.#bridges.start, { order: [], state: machine.initial });
-    this.#schedule(this.#furthest, undefined);
+    const checkpoint = this.#bridges.start;
+    const arranged = { order: [], state: machine.initial };
+    this.#furthest = { checkpoint, arranged, parent: undefined, price: 0, revisits: 0, ...UNEXPLORED };
+    this.#scheduleAttempt(this.#furthest);
   }
 
   get position(): number {
@@ -145,48 +134,63 @@ export class AdditiveSearch implements Search {
     while (spend(1)) {
       const task = this.#queue.pop();
       if (task === undefined) return this.hasRefused ? 'undecided' : 'not-linearizable';
-      const { node, bridge } = task;
-      if (bridge === undefined) {
-        const effort = planEffort(node);
-        node.isExhausted = this.#bridges.find(node.checkpoint, effort, spend, (found) =>
-          this.#schedule(node, found),
-        );
-        // An attempt that a pause has interrupted is repeated with the same effort.
-        if (spend(0)) node.attempts++;
-        if (!node.isExhausted) this.#schedule(node, undefined);
+      if (task.kind === 'find-bridges') {
+        this.#findBridges(task.node, spend);
       } else {
-        const isCrossed = this.#cross(node, bridge);
-        if (isCrossed && bridge.read === NO_READ) return this.#isRelaxed ? 'undecided' : 'linearizable';
+        const isCrossed = this.#cross(task.node, task.bridge);
+        if (isCrossed && task.bridge.read === NO_READ) return this.#isRelaxed ? 'undecided' : 'linearizable';
       }
     }
     return undefined;
   }
 
-  #schedule(node: Node, bridge: Bridge | undefined): void {
-    const taskPrice = bridge === undefined ? ATTEMPT_PRICE * node.attempts ** 2 : priceBridge(bridge);
-    this.#queue.push({ node, bridge }, node.price + REVISIT_PRICE * node.revisits + taskPrice);
+  #findBridges(node: Node, spend: Spend): void {
+    node.hasAllBridges = this.#bridges.find(node.checkpoint, planEffort(node), spend, (bridge) =>
+      this.#schedule({ kind: 'cross', node, bridge }, priceBridge(bridge)),
+    );
+    // An attempt that a pause has interrupted is repeated with the same effort.
+    const wasInterrupted = !spend(0);
+    if (!wasInterrupted) node.attempts++;
+    if (!node.hasAllBridges) this.#scheduleAttempt(node);
+  }
+
+  #scheduleAttempt(node: Node): void {
+    this.#schedule({ kind: 'find-bridges', node }, ATTEMPT_PRICE * node.attempts ** 2);
+  }
+
+  #schedule(task: Task, taskPrice: number): void {
+    this.#queue.push(task, task.node.price + REVISIT_PRICE * task.node.revisits + taskPrice);
   }
 
   /** Adds the node at the end of the bridge. False if the model refuses the bridge, or another node is as good. */
   #cross(from: Node, bridge: Bridge): boolean {
     const checkpoint = this.#bridges.cross(from.checkpoint, bridge);
     const { found, invoked, open, used } = checkpoint;
-    const rivals = getOrInsert(this.#reached, `${found.id} ${invoked} ${open.join()}`, () => []);
-    this.#machine.stepsTaken += CROSSING_STEPS + rivals.length;
+    const usedByEarlierNodes = getOrInsert(this.#reached, `${found.id} ${invoked} ${open.join()}`, () => []);
+    this.#machine.stepsTaken += CROSSING_STEPS + usedByEarlierNodes.length;
     const isLast = bridge.read === NO_READ;
-    if (!isLast && rivals.some((rival) => usesNoMore(rival, used))) return false;
+    if (!isLast && usedByEarlierNodes.some((earlier) => usesNoMore(earlier, used))) return false;
     const arranged = this.#isRelaxed ? from.arranged : this.#arrange(from, bridge);
     if (arranged === undefined) {
       this.hasRefused = true;
-      if (from.isExhausted && !from.withDetours) this.#schedule(from, undefined);
+      // Detours give the node further bridges. If it lacked some anyway, its next attempt is in the queue already.
+      if (from.hasAllBridges && !from.withDetours) this.#scheduleAttempt(from);
       from.withDetours = true;
       return false;
     }
-    const node = newNode(checkpoint, arranged, from, from.price + priceBridge(bridge), rivals.length);
-    rivals.push(used);
+    const price = from.price + priceBridge(bridge);
+    const node = {
+      checkpoint,
+      arranged,
+      parent: from,
+      price,
+      revisits: usedByEarlierNodes.length,
+      ...UNEXPLORED,
+    };
+    usedByEarlierNodes.push(used);
     this.configurations++;
     if (isLast || progressAt(checkpoint) > progressAt(this.#furthest.checkpoint)) this.#furthest = node;
-    this.#schedule(node, undefined);
+    this.#scheduleAttempt(node);
     return true;
   }
 

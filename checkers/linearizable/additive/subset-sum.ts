@@ -33,6 +33,11 @@ const SORTED_FROM = 3;
 /** In place of the index of a number: every number has reached its goal. */
 const ALL_FIT = -1;
 
+/** The index for changes of this number in the direction of `amount`. Increases and decreases are summed apart. */
+function sideOf(place: number, amount: number): number {
+  return amount > 0 ? 2 * place : 2 * place + 1;
+}
+
 export class SubsetSum {
   readonly #supplies: readonly Supply[];
   readonly #effort: Effort;
@@ -40,7 +45,7 @@ export class SubsetSum {
   /** For each supply, the number of its calls in the current set, and whether more are barred. */
   readonly #taken: number[];
   readonly #isBarred: boolean[];
-  /** The sums of the available amounts. Index 2n has the increases of number n, and 2n + 1 its decreases. */
+  /** How far the open and the crashed calls that are still available can move each number, by `sideOf`. */
   readonly #openRoom: number[];
   readonly #crashedRoom: number[];
   /** The largest amount of a crashed call, and the largest count of numbers that such a call changes. */
@@ -64,12 +69,12 @@ export class SubsetSum {
     for (const { values, open, crashed } of supplies) {
       this.#addRoom(values, open, crashed);
       if (crashed === 0) continue;
-      let width = 0;
+      let changedNumbers = 0;
       for (let place = 0; place < numbers; place++) {
-        if (values[place] !== 0) width++;
+        if (values[place] !== 0) changedNumbers++;
         this.#amountMax = Math.max(this.#amountMax, Math.abs(values[place]));
       }
-      this.#changedNumbersMax = Math.max(this.#changedNumbersMax, width);
+      this.#changedNumbersMax = Math.max(this.#changedNumbersMax, changedNumbers);
     }
   }
 
@@ -91,39 +96,40 @@ export class SubsetSum {
   #extend(crashedLeft: number): void {
     const missing = this.#missing;
     // The number that is furthest from its goal. The search branches on it.
-    let chosen = ALL_FIT;
+    let furthest = ALL_FIT;
     let changesNeeded = 0;
     for (let place = 0; place < missing.length; place++) {
       if (missing[place] === 0) continue;
-      const side = missing[place] > 0 ? 2 * place : 2 * place + 1;
+      const side = sideOf(place, missing[place]);
       const beyondOpen = Math.abs(missing[place]) - this.#openRoom[side];
       // All remaining updates together cannot make up this number.
       if (beyondOpen > this.#crashedRoom[side]) return;
       if (beyondOpen > 0) changesNeeded += Math.ceil(beyondOpen / this.#amountMax);
-      if (chosen === ALL_FIT || Math.abs(missing[place]) > Math.abs(missing[chosen])) chosen = place;
+      if (furthest === ALL_FIT || Math.abs(missing[place]) > Math.abs(missing[furthest])) furthest = place;
     }
     // Crashed calls must make `changesNeeded` changes, and each changes at most `#changedNumbersMax` numbers.
     if (changesNeeded > crashedLeft * this.#changedNumbersMax) {
       this.#isComplete = false;
       return;
     }
-    if (chosen === ALL_FIT) {
+    if (furthest === ALL_FIT) {
       this.#solutionsLeft--;
       this.#report(this.#taken, this.#effort.crashed - crashedLeft);
       if (!this.#effort.withDetours) return;
     }
-    this.#tryEach(this.#listBranches(chosen, crashedLeft), crashedLeft);
+    this.#tryEach(this.#listBranches(furthest, crashedLeft), crashedLeft);
   }
 
-  /** The supplies that move the chosen number in the right direction, or all for ALL_FIT. The best come first. */
-  #listBranches(chosen: number, crashedLeft: number): number[] {
+  /** The supplies that move the number `furthest` in the right direction, or all for ALL_FIT. The best come first. */
+  #listBranches(furthest: number, crashedLeft: number): number[] {
     const supplies = this.#supplies;
     const branches: number[] = [];
     for (let index = 0; index < supplies.length; index++) {
       const { values, open, crashed } = supplies[index];
-      if (chosen !== ALL_FIT && values[chosen] * this.#missing[chosen] <= 0) continue;
+      if (furthest !== ALL_FIT && values[furthest] * this.#missing[furthest] <= 0) continue;
       if (this.#isBarred[index] || this.#taken[index] === open + crashed) continue;
-      if (crashedLeft > 0 || this.#taken[index] < open) branches.push(index);
+      const isWithinEffort = crashedLeft > 0 || this.#taken[index] < open;
+      if (isWithinEffort) branches.push(index);
       else this.#isComplete = false;
     }
     if (crashedLeft < SORTED_FROM) return branches;
@@ -153,9 +159,9 @@ export class SubsetSum {
       this.#take(index, isOpen, 1);
       this.#extend(isOpen ? crashedLeft : crashedLeft - 1);
       this.#take(index, isOpen, -1);
-      this.#bar(index, true);
+      this.#setBarred(index, true);
     }
-    while (tried > 0) this.#bar(branches[--tried], false);
+    while (tried > 0) this.#setBarred(branches[--tried], false);
   }
 
   /** Adds a call to the set, or takes it back if `count` is -1. */
@@ -166,7 +172,7 @@ export class SubsetSum {
     this.#addRoom(values, isOpen ? -count : 0, isOpen ? 0 : -count);
   }
 
-  #bar(index: number, isBarred: boolean): void {
+  #setBarred(index: number, isBarred: boolean): void {
     const { values, open, crashed } = this.#supplies[index];
     const openLeft = Math.max(0, open - this.#taken[index]);
     const crashedLeft = open + crashed - this.#taken[index] - openLeft;
@@ -178,7 +184,7 @@ export class SubsetSum {
   #addRoom(values: readonly number[], open: number, crashed: number): void {
     for (let place = 0; place < values.length; place++) {
       if (values[place] === 0) continue;
-      const side = values[place] > 0 ? 2 * place : 2 * place + 1;
+      const side = sideOf(place, values[place]);
       this.#openRoom[side] += open * Math.abs(values[place]);
       this.#crashedRoom[side] += crashed * Math.abs(values[place]);
     }

@@ -12,16 +12,7 @@ import { show } from '../../../harness/history/words.ts';
 import { isShort, showElements } from '../../common/excerpt.ts';
 import type { Calls } from '../calls.ts';
 import type { StateMachine } from '../state-machine.ts';
-import {
-  ADDS,
-  elementsOf,
-  Failure,
-  READS,
-  shorten,
-  SHOWN_MAX,
-  type Access,
-  type Evidence,
-} from './failure.ts';
+import { elementsOf, Failure, READS, shorten, SHOWN_MAX, type Access, type Evidence } from './failure.ts';
 
 /** What is wrong with a history, in words. Operations are named by the indices of their invocations. */
 export interface Diagnosis {
@@ -55,10 +46,13 @@ export interface Diagnosis {
   }[];
 }
 
-/** A rule's result. `witness` is the call that the culprit contradicts, and `source` wrote what the culprit saw. */
+/** The result of a rule. */
 interface Finding extends Pick<Diagnosis, 'kind' | 'subject' | 'predicate' | 'mismatch'> {
+  /** The call that the culprit contradicts. */
   readonly witness?: number | undefined;
+  /** The call that wrote what the culprit saw. */
   readonly source?: number | undefined;
+  /** The state after the witness, in words. */
   readonly inForce?: string;
   /** The element that the culprit repeats or lacks. */
   readonly element?: Access;
@@ -118,17 +112,15 @@ export function formatDiagnosis(actor: string, { predicate, missedAgain, rejecti
 /** Matches if the culprit shows an element twice although only one call added it. */
 function matchDuplicatedElement(failure: Failure): Finding | undefined {
   const { culprit, core } = failure.evidence;
-  if (core.length > 1) return undefined;
-  for (const { list, value } of failure.accesses(culprit, READS)) {
+  const failsAlone = core.length <= 1;
+  if (!failsAlone) return undefined;
+  for (const { list, value } of failure.reads(culprit)) {
     const repeats = [...Map.groupBy(elementsOf(value), canonical).values()].find(({ length }) => length > 1);
     if (repeats === undefined) continue;
     const element = { list, value: repeats[0] };
-    const adders = failure.allCalls().flatMap((call) =>
-      failure
-        .accesses(call, ADDS)
-        .filter((step) => isSame(step, element))
-        .map(() => call),
-    );
+    const findAdds = (call: number): Access[] => failure.adds(call).filter((add) => isSame(add, element));
+    // A transaction that adds the element twice is listed twice.
+    const adders = failure.allCalls().flatMap((call) => findAdds(call).map(() => call));
     if (adders.length !== 1) continue;
     const times = repeats.length === 2 ? 'twice' : `${repeats.length} times`;
     return {
@@ -148,30 +140,17 @@ function matchMissingElement(failure: Failure): Finding | undefined {
   // A counter has `add` too, but no elements.
   if (typeof failure.machine.initialValue === 'number') return undefined;
   const { culprit, core } = failure.evidence;
-  const all = failure.allCalls();
-  const onlyGrows = all.every((call) => failure.isPure(call) || failure.accesses(call, ADDS).length > 0);
-  // If other calls can remove elements, the element may be missing for a good reason.
+  const calls = failure.allCalls();
+  const onlyGrows = calls.every((call) => failure.isPure(call) || failure.adds(call).length > 0);
+  // If other calls can remove elements, only a core of the add and the culprit proves that none of them did.
   if (!onlyGrows && core.length !== 2) return undefined;
-  const added = findLackedElement(failure, onlyGrows ? [...core, ...all] : core, (call) =>
-    failure.accesses(call, ADDS),
-  );
-  const found =
-    added ??
-    findLackedElement(failure, onlyGrows ? core : [], (call) =>
-      failure.accesses(call, READS).flatMap(itemsOf),
-    );
+  const adders = onlyGrows ? [...core, ...calls] : core;
+  const added = findLackedElement(failure, adders, (call) => failure.adds(call));
+  const readers = onlyGrows ? core : [];
+  const found = added ?? findLackedElement(failure, readers, (call) => failure.reads(call).flatMap(itemsOf));
   if (found === undefined) return undefined;
   const { witness, element } = found;
-  const lastRead = all.findLast((call) =>
-    failure.accesses(call, READS).some(({ list }) => list === element.list),
-  );
-  // If the last read of the history still lacks the element, the write is lost, and not only late.
-  const isLost =
-    onlyGrows &&
-    lastRead !== undefined &&
-    failure.precedes(culprit, lastRead) &&
-    failure.createLackTest(lastRead)(element);
-  const kind = isLost ? 'lost write' : 'stale read';
+  const kind = onlyGrows && isMissingAtEnd(failure, element) ? 'lost write' : 'stale read';
   const { result = null } = failure.calls.operation(culprit);
   // A result that is not a collection has no elements, so the sentence names the missed operation instead.
   if (added !== undefined && (result === null || typeof result === 'string')) {
@@ -189,6 +168,14 @@ function matchMissingElement(failure: Failure): Finding | undefined {
     element,
     inForce: `has ${elementWords(element)}`,
   };
+}
+
+/** Whether the last read of the history comes after the culprit, and still lacks the element. */
+function isMissingAtEnd(failure: Failure, element: Access): boolean {
+  const readsList = (call: number): boolean => failure.reads(call).some(({ list }) => list === element.list);
+  const lastRead = failure.allCalls().findLast(readsList);
+  if (lastRead === undefined || !failure.precedes(failure.evidence.culprit, lastRead)) return false;
+  return failure.createLackTest(lastRead)(element);
 }
 
 /** The first of these calls that precedes the culprit and has an element that the culprit lacks. */
@@ -225,6 +212,7 @@ function matchEarlierState(failure: Failure): Finding | undefined {
     provenLater.findLast((call) => !failure.isPure(call)) ??
     laterCalls.findLast(overwrites) ??
     provenLater.at(-1);
+  // A culprit that is a core by itself is impossible whatever came before it, so it is not merely stale.
   if (witness === undefined || core.length === 1) return undefined;
   const after = failure.states[order.indexOf(witness) + 1];
   const value = failure.valueAfter(witness);
@@ -252,12 +240,9 @@ function matchReplacedValue(failure: Failure): Finding | undefined {
 function describeStaleRead(failure: Failure, witness: number, expected: string): Finding {
   const value = failure.valueAfter(witness);
   const finished = `${failure.text(witness)}, which had finished`;
-  let verb = `missed ${finished}`;
-  if (failure.isPure(witness))
-    verb =
-      value === undefined
-        ? `contradicts ${finished}`
-        : `missed the value ${show(value)}, which had been read`;
+  const afterRead =
+    value === undefined ? `contradicts ${finished}` : `missed the value ${show(value)}, which had been read`;
+  const verb = failure.isPure(witness) ? afterRead : `missed ${finished}`;
   return {
     kind: 'stale read',
     subject: failure.subject,
@@ -287,11 +272,9 @@ function describeMismatch(failure: Failure, state: string): NonNullable<Finding[
 /** Matches if two reads saw different values, and no call can have changed one into the other. */
 function matchDisagreeingReads(failure: Failure): Finding | undefined {
   const { culprit, core } = failure.evidence;
-  const [firstValue, secondValue] = core.map((call) =>
-    failure.isPure(call) ? failure.cell(call)?.needs : undefined,
-  );
-  if (core.length !== 2 || !core.includes(culprit) || firstValue === undefined || secondValue === undefined)
-    return undefined;
+  if (core.length !== 2 || !core.includes(culprit)) return undefined;
+  const [firstValue, secondValue] = core.map((call) => failure.valueRead(call));
+  if (firstValue === undefined || secondValue === undefined) return undefined;
   const mayExplainBoth = (call: number): boolean => {
     const isBeforeBoth = core.every((read) => failure.precedes(call, read));
     const isAfterBoth = core.every((read) => failure.precedes(read, call));
@@ -301,7 +284,7 @@ function matchDisagreeingReads(failure: Failure): Finding | undefined {
     return equal(leaves, firstValue) || equal(leaves, secondValue);
   };
   if (equal(firstValue, secondValue) || failure.allCalls().some(mayExplainBoth)) return undefined;
-  const witness = core[1 - core.indexOf(culprit)];
+  const witness = core[0] === culprit ? core[1] : core[0];
   return {
     kind: 'impossible answer',
     subject: failure.text(culprit),
@@ -311,6 +294,7 @@ function matchDisagreeingReads(failure: Failure): Finding | undefined {
   };
 }
 
+/** The fallback: names the culprit and, if the longest order ends in a state that forbids it, that state. */
 function describeImpossibleStep(failure: Failure): Finding {
   const { culprit, core, reason, order = [] } = failure.evidence;
   const base = { kind: 'impossible answer', subject: failure.text(culprit) } as const;

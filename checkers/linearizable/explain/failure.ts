@@ -28,7 +28,7 @@ export interface Access {
 /** The most operations that a diagnosis shows, and the most characters of a state. */
 export const SHOWN_MAX = 5;
 const STATE_MAX = 80;
-export const ADDS = ['append', 'add'];
+const ADDS = ['append', 'add'];
 export const READS = ['read', 'get', 'r'];
 
 export class Failure {
@@ -50,6 +50,7 @@ export class Failure {
     else this.subject = READS.includes(f) ? f : this.text(evidence.culprit);
   }
 
+  /** The value of a cell after the call: the one that it wrote, or else the one that it found. */
   valueAfter(call: number): Json | undefined {
     const { needs, leaves = needs } = this.cell(call) ?? {};
     return leaves;
@@ -62,9 +63,14 @@ export class Failure {
     return last === undefined ? undefined : this.machine.findRejection(last, operationClass);
   }
 
+  /** The value of a cell that the call found, unless the call can change the value. */
+  valueRead(call: number): Json | undefined {
+    return this.isPure(call) ? this.cell(call)?.needs : undefined;
+  }
+
   /** The last call that can have written the value which this call read. */
   writerOf(reader: number): number | undefined {
-    const needs = this.isPure(reader) ? this.cell(reader)?.needs : undefined;
+    const needs = this.valueRead(reader);
     if (needs === undefined) return undefined;
     return this.allCalls().findLast((call) => {
       if (this.precedes(reader, call) || this.isPure(call)) return false;
@@ -113,7 +119,7 @@ export class Failure {
   }
 
   listLongReads(call: number): Access[] {
-    return this.accesses(call, READS).filter(({ value }) => !isShort(value));
+    return this.reads(call).filter(({ value }) => !isShort(value));
   }
 
   /**
@@ -123,19 +129,17 @@ export class Failure {
   excerpt(call: number, { list, value }: Access, element?: Access): string {
     if (element !== undefined)
       return element.list === list ? showElements(value, [element.value]) : show(value);
-    const listValues = (calls: readonly number[], functions: readonly string[]): Json[] =>
-      calls
-        .flatMap((other) => this.accesses(other, functions))
-        .filter((step) => step.list === list)
-        .map((step) => step.value);
+    const valuesInList = (accesses: readonly Access[]): Json[] =>
+      accesses.filter((access) => access.list === list).map((access) => access.value);
+    const addedBy = (calls: number[]): Json[] => valuesInList(calls.flatMap((other) => this.adds(other)));
     const others = this.evidence.core.filter((other) => other !== call);
-    const addedInCore = listValues(others, ADDS).slice(-SHOWN_MAX);
+    const addedInCore = addedBy(others).slice(-SHOWN_MAX);
     if (addedInCore.length > 0) return showElements(value, addedInCore);
-    const otherRead = listValues(others, READS).at(-1);
+    const otherRead = valuesInList(others.flatMap((other) => this.reads(other))).at(-1);
     if (otherRead !== undefined) return showDifference(value, otherRead);
     const begun = this.allCalls().filter((other) => !this.precedes(call, other));
     const initial = elementsOf(findCounterpart(this.machine, this.machine.initial, value));
-    const added = new Set([...initial, ...listValues(begun, ADDS)].map(canonical));
+    const added = new Set([...initial, ...addedBy(begun)].map(canonical));
     const unexpected = elementsOf(value).find((item) => !added.has(canonical(item)));
     if (unexpected !== undefined && added.size > 0) return showElements(value, [unexpected]);
     const state = this.states.at(-1) ?? this.machine.initial;
@@ -179,40 +183,50 @@ export class Failure {
     return this.calls.columns.returned[call] < this.calls.columns.invoked[other];
   }
 
-  /** How long before the culprit began this call returned. Gives no duration if the times are only indices. */
+  /** How long before the culprit began this call returned. A history without times has its indices in their place. */
   timeBeforeCulprit(call: number): string {
     const { invoked, returned, invokedAt, returnedAt } = this.calls.columns;
     const { culprit } = this.evidence;
     const nanos = invokedAt[culprit] - returnedAt[call];
-    return nanos > invoked[culprit] - returned[call] ? `${spanWords(nanos)} earlier` : 'earlier';
+    const hasRealTimes = nanos > invoked[culprit] - returned[call];
+    return hasRealTimes ? `${spanWords(nanos)} earlier` : 'earlier';
   }
 
-  /** What the call added, or what it read. */
-  accesses(call: number, functions: readonly string[]): Access[] {
-    const { f, argument, result } = this.calls.operation(call);
-    const value = functions === READS ? result : argument;
-    if (f !== 'txn') return value !== undefined && functions.includes(f) ? [{ list: undefined, value }] : [];
-    const steps = elementsOf(value ?? null).map(elementsOf);
-    return steps.flatMap(([name, list, stepValue = null]) =>
-      functions.some((wanted) => wanted === name) ? [{ list, value: stepValue }] : [],
-    );
+  adds(call: number): Access[] {
+    const { f, argument } = this.calls.operation(call);
+    return listAccesses(f, argument, ADDS);
+  }
+
+  reads(call: number): Access[] {
+    const { f, result } = this.calls.operation(call);
+    return listAccesses(f, result, READS);
   }
 
   /** Returns a test of whether the list, set or text that the call read lacks an element. */
   createLackTest(call: number): (element: Access) => boolean {
-    const reads = this.accesses(call, READS).map((read) => ({
+    const reads = this.reads(call).map((read) => ({
       ...read,
-      has: new Set(elementsOf(read.value).map(canonical)),
+      elements: new Set(elementsOf(read.value).map(canonical)),
     }));
     return (element) =>
-      reads.some(({ list, value, has }) => {
+      reads.some(({ list, value, elements }) => {
         if (list !== element.list) return false;
         if (typeof value === 'string')
           return typeof element.value === 'string' && !value.includes(element.value);
-        const isCollection = value === null || Array.isArray(value) || has.size > 0;
-        return isCollection && !has.has(canonical(element.value));
+        const isCollection = value === null || Array.isArray(value) || elements.size > 0;
+        return isCollection && !elements.has(canonical(element.value));
       });
   }
+}
+
+/** The accesses by these functions. The value of a transaction is a list of steps `[function, list, value]`. */
+function listAccesses(f: string, value: Json | undefined, functions: readonly string[]): Access[] {
+  if (value === undefined) return [];
+  if (f !== 'txn') return functions.includes(f) ? [{ list: undefined, value }] : [];
+  const steps = elementsOf(value).map(elementsOf);
+  return steps.flatMap(([name, list, stepValue = null]) =>
+    functions.some((wanted) => wanted === name) ? [{ list, value: stepValue }] : [],
+  );
 }
 
 /** A state in words, without the middle if it is long. */

@@ -34,13 +34,15 @@ const SECOND_ALGORITHMS = ['wgl', 'stream', 'frontier'] as const;
  */
 export function confirmLoss(key: KeyResult, history: History): KeyResult {
   if (key.diagnosis === undefined) return key;
-  const { missedAgain, ...diagnosis } = key.diagnosis;
-  if (missedAgain === undefined || diagnosis.missed === undefined) return key;
-  const readers = new Set(callsAt([diagnosis.culprit.invoked, ...missedAgain], history).map(nodeOf));
-  if (readers.has(nodeOf(callAt(diagnosis.missed, history)))) return key;
+  const { missedAgain, ...withoutLoss } = key.diagnosis;
+  const { culprit, missed } = withoutLoss;
+  if (missedAgain === undefined || missed === undefined) return key;
+  const readers = new Set(callsAt([culprit.invoked, ...missedAgain], history).map(nodeOf));
+  if (readers.has(nodeOf(callAt(missed, history)))) return key;
   const nodes = new Set<string>();
   for (const { node } of history) if (node !== undefined) nodes.add(node);
-  return 2 * readers.size > nodes.size ? key : { ...key, diagnosis };
+  const isMissedByMajority = 2 * readers.size > nodes.size;
+  return isMissedByMajority ? key : { ...key, diagnosis: withoutLoss };
 }
 
 /** The diagnosis as a sentence that names the node that answered, and as a figure with a lane for each process. */
@@ -72,6 +74,7 @@ function valueLane({ inForce }: Diagnosis, calls: readonly Call[], culprit: Call
   if (inForce === undefined || since === undefined || culprit.completion === undefined) return [];
   const to = culprit.completion.time;
   const { invoke, completion } = since;
+  // A crashed or slow call has no known moment of effect, so the value is drawn from when both calls had begun.
   const from =
     completion?.type === 'ok' && completion.time < to
       ? completion.time
@@ -141,17 +144,17 @@ function orderUpTo(last: number, calls: Calls, decider: Decider, limits: SearchL
 /** Checks the failing prefix with a search other than the one that gave the verdict. */
 function secondOpinion(
   { by, prefix }: KeyResult,
-  all: Calls,
+  allCalls: Calls,
   decider: Decider,
   limits: SearchLimits,
 ): Pick<Problem, 'secondOpinion'> {
-  const calls = prefix === null ? all : all.before(prefix.end + 1);
-  const others = SECOND_ALGORITHMS.filter((name) => !by.includes(name));
-  for (const algorithm of others) {
+  const calls = prefix === null ? allCalls : allCalls.before(prefix.end + 1);
+  const otherAlgorithms = SECOND_ALGORITHMS.filter((name) => !by.includes(name));
+  for (const algorithm of otherAlgorithms) {
     const steps = BASE_STEPS + (algorithm === 'wgl' ? 0 : SECOND_OPINION_STEPS_PER_CALL * calls.length);
     const found = decider.decide(calls, { ...limits, steps, algorithm, without: new Set() });
     const fails = found.kind === 'search' ? isFailure(found) : undefined;
     if (fails !== undefined) return { secondOpinion: { algorithm, valid: !fails } };
   }
-  return { secondOpinion: { algorithm: others[0], valid: 'unknown' } };
+  return { secondOpinion: { algorithm: otherAlgorithms[0], valid: 'unknown' } };
 }

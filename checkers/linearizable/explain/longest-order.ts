@@ -1,6 +1,4 @@
-/**
- * Finds how far an order of the calls can get in a failing history, and which calls cannot follow it.
- */
+/** Finds how far an order of the calls can get in a failing history, and which calls cannot follow it. */
 import { asList, type Json } from '../../../harness/base/json.ts';
 import { show } from '../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../calls.ts';
@@ -40,15 +38,14 @@ export function longestOrder(
   const end = calls.columns.returned[last];
   const isRelevant = createRelevanceTest(calls, machine, end);
   const recorded = found === undefined ? undefined : recordedOrder(found);
-  // Try the recorded order first. Its replay needs no limit if the state is one value, which cannot grow.
-  const isCheap = machine.model.cell !== undefined && machine.model.foresee === undefined;
-  const steps = isCheap ? Infinity : limits.steps;
-  const isLegal = (order: readonly number[]): boolean =>
-    stateAfter(calls, machine, order, { ...limits, steps }) !== ILLEGAL;
-  const candidates = recorded === undefined ? [] : [recorded];
-  if (recorded !== undefined && isCheap) candidates.push(recorded.filter(isRelevant));
-  const legal = candidates.find(isLegal);
-  if (legal !== undefined) return extendOrder(calls, machine, legal);
+  if (recorded !== undefined) {
+    // If the state is one value, it cannot grow. Replays are then cheap enough to need no limit, and to try two orders.
+    const isCheap = machine.model.cell !== undefined && machine.model.foresee === undefined;
+    const replayLimits = isCheap ? { ...limits, steps: Infinity } : limits;
+    const candidates = isCheap ? [recorded, recorded.filter(isRelevant)] : [recorded];
+    const legal = candidates.find((order) => stateAfter(calls, machine, order, replayLimits) !== ILLEGAL);
+    if (legal !== undefined) return extendOrder(calls, machine, legal);
+  }
   // Search the calls that began before `end`. Those that were still open there count as crashed.
   const picked = Array.from(calls.columns.invoked.keys()).filter(isRelevant);
   const before = calls.pick(picked);
@@ -56,15 +53,10 @@ export function longestOrder(
   machine.shareClasses(calls, before, (place) => picked[place]);
   // If all these calls have an order, a search with a look-ahead finds it soonest. If they have none, a look-ahead
   // would prune the longest order, so the second search runs without it.
-  const complete = search(before, decider.machineFor(before), new Set(), limits);
-  const { order } = complete.isComplete
-    ? complete
-    : search(before, machine, new Set<Reduction>(['look-ahead']), limits);
-  return extendOrder(
-    calls,
-    machine,
-    order.map((place) => picked[place]),
-  );
+  let result = search(before, decider.machineFor(before), new Set(), limits);
+  if (!result.isComplete) result = search(before, machine, new Set<Reduction>(['look-ahead']), limits);
+  const order = result.order.map((place) => picked[place]);
+  return extendOrder(calls, machine, order);
 }
 
 /**
@@ -118,13 +110,12 @@ export function extendOrder(calls: Calls, machine: StateMachine, found: readonly
     next = nextCalls(calls, order);
   }
   const forbidden = next.filter((call) => step(state, call) === ILLEGAL);
-  const result = forbidden.length > 0 ? calls.operation(forbidden[0]).result : undefined;
-  const inWords = contrastState(machine, state, result);
-  const stuck = forbidden.length > 0 ? forbidden : next;
-  const why =
-    forbidden.length > 0
-      ? `not allowed in the state ${inWords}`
-      : 'allowed here, but does not lead to a longer valid order';
+  const isAnyForbidden = forbidden.length > 0;
+  const inWords = contrastState(machine, state, isAnyForbidden ? calls.operation(forbidden[0]).result : null);
+  const stuck = isAnyForbidden ? forbidden : next;
+  const why = isAnyForbidden
+    ? `not allowed in the state ${inWords}`
+    : 'allowed here, but does not lead to a longer valid order';
   const explain = (call: number): string =>
     [why, machine.findRejection(state, classes[call])].filter(Boolean).join(': ');
   return { order: [...order], state: inWords, stuck: stuck.map((call) => ({ call, why: explain(call) })) };
@@ -139,6 +130,7 @@ export function contrastState(machine: StateMachine, state: number, result: Json
 
 /** The list or string of the state that a read with this result should have returned. Null if that is unclear. */
 export function findCounterpart(machine: StateMachine, state: number, result: Json): Json {
+  // Only a sequence that the description quotes can be shortened. Of several, take one that starts like the result.
   const words = machine.describe(state);
   const quoted = listSequences(machine.valuesOf(state)[0], STATE_DEPTH).filter((value) =>
     words.includes(show(value)),

@@ -20,9 +20,7 @@ const WINDOW_GROWTH = 8;
 const PAIRED_MAX = 16;
 
 export interface Selections {
-  /**
-   * Whether the `required` calls have an order, with any of the `optional` ones between them. Undefined if unknown.
-   */
+  /** Whether the `required` calls have an order, with any of the `optional` ones between them. Undefined if unknown. */
   isPossible(required: readonly number[], optional: readonly number[]): boolean | undefined;
   /** A subset of the optional calls that can still reach every state that all of them can reach at this position. */
   essential(optional: readonly number[], position: number): readonly number[];
@@ -62,27 +60,29 @@ export class Minimizer {
   /** The core of all calls. Empty if no smaller set of calls is known to fail. */
   minimize(): Core {
     const { returned } = this.#calls.columns;
-    const completed = this.#completed(Array.from(returned.keys()));
+    const completed = this.#keepCompleted(Array.from(returned.keys()));
     const lastFirst = completed.toSorted((a, b) => returned[b] - returned[a]);
     for (let size = FIRST_WINDOW; size < completed.length; size *= WINDOW_GROWTH) {
-      const window = this.#candidates(lastFirst.slice(0, size).sort((a, b) => a - b));
+      const window = this.#toCandidates(lastFirst.slice(0, size).sort((a, b) => a - b));
       if (this.#isPossible(window.calls, window) === false) return this.#findCoreIn(window);
     }
-    const { core, coreIsMinimal } = this.#findCoreIn(this.#candidates(completed));
-    return { core: coreIsMinimal || core.length < completed.length ? core : [], coreIsMinimal };
+    const { core, coreIsMinimal } = this.#findCoreIn(this.#toCandidates(completed));
+    const isInformative = coreIsMinimal || core.length < completed.length;
+    return { core: isInformative ? core : [], coreIsMinimal };
   }
 
   /** The core within a monitor's conflict. Undefined unless its completed calls are proved to fail by themselves. */
   minimizeConflict(conflict: readonly number[]): Core | undefined {
+    // The monitor may have checked a longer history than these calls.
     const known = conflict.filter((call) => call < this.#calls.length);
-    const calls = this.#completed(known);
+    const calls = this.#keepCompleted(known);
     // First prove the conflict with only its own calls. That is cheap, and often shows that it is minimal too.
     const alone = { calls, others: known.filter((call) => this.#calls.hasCrashed(call)) };
     if (this.#isPossible(calls, alone) !== false) return undefined;
     if (calls.every((call) => this.#selections.isPossible(without(calls, call), alone.others) === true)) {
       return { core: calls, coreIsMinimal: true };
     }
-    const candidates = this.#candidates(calls);
+    const candidates = this.#toCandidates(calls);
     const isPossible = this.#isPossible(calls, candidates);
     // If the other calls can give the conflict an order, they can do so for each subset too. So it cannot shrink.
     return isPossible === false
@@ -119,15 +119,14 @@ export class Minimizer {
   /** Whether the required calls have an order if every other call of the candidates may take effect or not. */
   #isPossible(required: readonly number[], { calls, others }: Candidates): boolean | undefined {
     const requiredSet = new Set(required);
+    // Every failing selection contains this call, so no search is needed without it.
     if (this.#needed !== undefined && !requiredSet.has(this.#needed)) return true;
-    return this.#selections.isPossible(required, [
-      ...others,
-      ...calls.filter((call) => !requiredSet.has(call)),
-    ]);
+    const leftOut = calls.filter((call) => !requiredSet.has(call));
+    return this.#selections.isPossible(required, [...others, ...leftOut]);
   }
 
   /** The calls as candidates, with the other calls on the same values that can affect the state that they meet. */
-  #candidates(calls: readonly number[]): Candidates {
+  #toCandidates(calls: readonly number[]): Candidates {
     const candidateSet = new Set(calls);
     const clusters = new Clusters(this.#calls, this.#machine, [...new Set([...this.#updates, ...calls])]);
     const wanted = new Set(calls.map((call) => clusters.of(call)));
@@ -139,7 +138,7 @@ export class Minimizer {
   }
 
   /** The calls that returned. A core never needs a crashed call. */
-  #completed(calls: readonly number[]): readonly number[] {
+  #keepCompleted(calls: readonly number[]): readonly number[] {
     return calls.filter((call) => !this.#calls.hasCrashed(call));
   }
 }

@@ -10,17 +10,15 @@ import type { StateMachine } from '../state-machine.ts';
 import { type CountingAccounts, ExactAccounts, RelaxedAccounts } from './crashes.ts';
 import { moveOptions, timelineOptions, type FrontierOptions } from './options.ts';
 import { Frontier, NO_TRAIL, type Trails } from './frontier.ts';
-import type { Via } from './moves.ts';
+import { isCallMove, type Via } from './moves.ts';
 import { replayMoves } from './order.ts';
 import { NO_CALL, Timeline } from './timeline.ts';
 
 const INITIAL_TRAILS = 1 << 8;
 
-/**
- * A tree of trails, the sequences of moves that lead to configurations. Each trail has a predecessor and a last move.
- */
+/** Stores each trail as an earlier trail and one more move, so that trails share their beginnings. */
 class TrailTree implements Trails {
-  #count = 1;
+  #count = NO_TRAIL + 1;
   #before = new Int32Array(INITIAL_TRAILS);
   #via = new Int32Array(INITIAL_TRAILS);
 
@@ -29,7 +27,10 @@ class TrailTree implements Trails {
   }
 
   extend(trail: number, via: Via): number {
-    if (this.#count === this.#via.length) this.#grow();
+    if (this.#count === this.#via.length) {
+      this.#before = grown(this.#before);
+      this.#via = grown(this.#via);
+    }
     this.#before[this.#count] = trail;
     this.#via[this.#count] = via;
     return this.#count++;
@@ -42,7 +43,7 @@ class TrailTree implements Trails {
       for (let at = trail; !seen.has(at); at = this.#before[at]) {
         seen.add(at);
         const via = this.#via[at];
-        if (via >= 0) calls.add(via);
+        if (isCallMove(via)) calls.add(via);
       }
     }
     return calls;
@@ -53,16 +54,11 @@ class TrailTree implements Trails {
     for (let at = trail; at !== NO_TRAIL; at = this.#before[at]) moves.push(this.#via[at]);
     return moves.reverse();
   }
-
-  #grow(): void {
-    this.#before = grown(this.#before);
-    this.#via = grown(this.#via);
-  }
 }
 
 export class BreadthFirst implements Search {
   readonly name: string;
-  /** After `undecided`: the classes of crashed calls that the best order used too often. */
+  /** After the decision `undecided`: the classes of crashed calls that the best order used too often. */
   overdrawn: readonly number[] = [];
   readonly #calls: Calls;
   readonly #machine: StateMachine;

@@ -32,10 +32,9 @@ export const INCOMPARABLE = 0;
 export const WEAKER = 1;
 export const STRONGER = 2;
 
-/** How one configuration compares to another. */
 export type Comparison = typeof INCOMPARABLE | typeof WEAKER | typeof STRONGER;
 
-/** A single configuration. It changes while a search works with it. */
+/** A search has one instance. It loads each stored configuration into it, changes it, and stores the result. */
 export class Configuration {
   state: number;
   /** Account of the crashed calls that were used. */
@@ -43,7 +42,7 @@ export class Configuration {
   /** Masks of the open calls that took effect, and of the hidden ones. */
   used: Int32Array;
   hidden: Int32Array;
-  /** Whether the last change of state let other calls take effect eagerly, or hid them. */
+  /** Whether the last change of state let other calls take effect eagerly, or hid them. Only `place` resets it. */
   hasSettledOthers = false;
   /** Called with the slot of each pure call that takes effect eagerly. Used to record orders. */
   onEager: ((slot: number) => void) | undefined;
@@ -93,7 +92,7 @@ export class Configuration {
     setBit(this.used, slot);
     clearBit(this.hidden, slot);
     if (hasBit(this.#open.blind, slot)) this.#hideOthers();
-    this.#settle();
+    this.#settleOpenCalls();
   }
 
   /**
@@ -111,7 +110,7 @@ export class Configuration {
     this.account = account;
     this.state = next;
     if (this.#open.hides(operationClass)) this.#hideOthers();
-    this.#settle();
+    this.#settleOpenCalls();
     return true;
   }
 
@@ -128,7 +127,7 @@ export class Configuration {
     for (let at = 0; at < slots.length; at++) {
       const slot = slots[at];
       if (hasBit(this.#open.optional, slot)) setBit(this.hidden, slot);
-      else if (this.#open.isPure(slot)) this.#placeIfPure(slot);
+      else if (this.#open.isPure(slot)) this.#placeEagerly(slot);
       else this.#hideIfIdle(slot);
     }
   }
@@ -174,14 +173,12 @@ export class Configuration {
     return isStronger && this.#accounts.dominates(this.account, account) ? STRONGER : INCOMPARABLE;
   }
 
-  /**
-   * Whether a configuration with masks `a` can do everything that one with masks `b` can. See *dominance* above.
-   */
+  /** Whether a configuration with masks `a` can do everything that one with masks `b` can. See *dominance* above. */
   #dominatesInWord(word: number, aUsed: number, aHidden: number, bUsed: number, bHidden: number): boolean {
     const pure = this.#open.pure[word];
-    const once = this.#open.writtenOnce[word];
+    const writtenOnce = this.#open.writtenOnce[word];
     // `a` must not have spent a state change that `b` can still make.
-    if ((aUsed & ~bUsed & ~pure & ~once) !== 0) return false;
+    if ((aUsed & ~bUsed & ~pure & ~writtenOnce) !== 0) return false;
     // `a` must have satisfied every pure call that `b` has.
     if ((bUsed & ~aUsed & pure) !== 0) return false;
     // `a` must be able to pass the return of every other call that `b` can pass.
@@ -196,14 +193,15 @@ export class Configuration {
   }
 
   /** After a change of state: places the pure calls that it allows, and hides the calls that would not change it. */
-  #settle(): void {
+  #settleOpenCalls(): void {
     const open = this.#open;
     for (let word = 0; word < this.used.length; word++) {
       let waiting = open.pure[word] & ~this.used[word];
       while (waiting !== 0) {
+        // Take the highest bit that is set.
         const bit = 31 - Math.clz32(waiting);
         waiting &= ~(1 << bit);
-        this.#placeIfPure(32 * word + bit);
+        this.#placeEagerly(32 * word + bit);
       }
     }
     for (let place = 0; place < open.count; place++) this.#hideIfIdle(open.byReturn[place]);
@@ -218,7 +216,7 @@ export class Configuration {
   }
 
   /** Places a pure call eagerly, unless it is not allowed or would rule out some of several possible states. */
-  #placeIfPure(slot: number): void {
+  #placeEagerly(slot: number): void {
     if (!this.#open.keeps(this.state, slot)) return;
     setBit(this.used, slot);
     this.hasSettledOthers = true;

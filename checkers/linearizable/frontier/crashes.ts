@@ -6,9 +6,6 @@
  *   are comparable in this way, so the search stays small with many crashed calls. If even a relaxed search finds
  *   no order, there is none. If it finds an order that uses no crashed call twice, that is an order. Otherwise
  *   nothing is known, but the next pass can count the overdrawn classes exactly (refining.ts).
- *
- * Crashed calls are optional in the search itself, so models need no rule for operations that may never have
- * happened.
  */
 import { getOrInsert } from '../../../harness/base/collections.ts';
 import { StepTable, NOT_STORED } from '../step-table.ts';
@@ -36,20 +33,21 @@ export interface CountingAccounts extends CrashAccounts {
 
 /** Counts the used calls of each class. */
 export class ExactAccounts implements CountingAccounts {
+  /** An account is an index in this list. Its counts end at the last class that it has used. */
   readonly #counts: (readonly number[])[] = [[]];
   readonly #ids = new Map<string, number>([['', NONE_USED]]);
-  readonly #after = new StepTable();
+  readonly #useCache = new StepTable();
 
   use(account: number, index: number, invoked: number): number {
     const counts: readonly (number | undefined)[] = this.#counts[account];
     const used = counts[index] ?? 0;
     if (used >= invoked) return USED_UP;
-    const known = this.#after.get(account, index);
+    const known = this.#useCache.get(account, index);
     if (known !== NOT_STORED) return known;
     const next = Array.from({ length: Math.max(counts.length, index + 1) }, (_, at) => counts[at] ?? 0);
     next[index] = used + 1;
     const id = this.idOf(next);
-    this.#after.set(account, index, id);
+    this.#useCache.set(account, index, id);
     return id;
   }
 
@@ -81,8 +79,9 @@ interface CrashUse {
   /** Number of uses of this class, including this one. */
   readonly count: number;
   readonly isOverdrawn: boolean;
-  /** The cost of all uses, and the exact account of the scarce ones among them. */
+  /** The cost of this use and all earlier ones. */
   readonly cost: number;
+  /** The exact account of the uses of scarce classes. */
   readonly exact: number;
 }
 

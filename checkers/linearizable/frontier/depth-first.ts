@@ -17,7 +17,7 @@ import { StepTable, NOT_STORED } from '../step-table.ts';
 import { Configuration, STRONGER, WEAKER } from './configuration.ts';
 import { ExactAccounts, RelaxedAccounts, type CountingAccounts } from './crashes.ts';
 import { Entries, NO_ENTRY } from './entries.ts';
-import { crashOf, Moves, NO_SLOT, PASSED_UNSEEN, type Via } from './moves.ts';
+import { isCallMove, isCrashMove, Moves, NO_SLOT, PASSED_UNSEEN, type Via } from './moves.ts';
 import { hasBit } from './open-calls.ts';
 import { moveOptions, timelineOptions, type FrontierOptions } from './options.ts';
 import { replayMoves } from './order.ts';
@@ -30,6 +30,7 @@ import { NO_CALL, Timeline } from './timeline.ts';
 const CRASHED_PRICE = 3;
 /** Approximate bytes of a branch. */
 const BRANCH_BYTES = 64;
+const FIRST_ENTRY = 0;
 
 /** An entry from which not all moves have been tried. */
 interface Branch {
@@ -50,8 +51,8 @@ export class DepthFirst implements Search {
   readonly #moves: Moves;
   readonly #configuration: Configuration;
   readonly #entries: Entries;
-  /** The last entry of each pair of position and state. */
-  readonly #lists = new StepTable();
+  /** Entries with the same position and state form a linked list. This table has the newest entry of each list. */
+  readonly #listHeads = new StepTable();
   readonly #dominance: boolean;
   readonly #isThrifty: boolean;
   /** The entries that have moves left. Without thrift, all have the same price, which makes the queue a stack. */
@@ -74,6 +75,7 @@ export class DepthFirst implements Search {
     this.#entries = new Entries(this.#timeline.open.words);
     this.#configuration.enter(this.#timeline.entered);
     this.#queue = new PriceQueue(this.#isThrifty ? -this.#timeline.returns : 0);
+    // The first entry has no parent, and its move is a placeholder that neither `moves` nor `longest` counts.
     this.#enter({ entry: NO_ENTRY, moves: -1, crashed: 0, nextMove: 0 }, PASSED_UNSEEN);
   }
 
@@ -86,7 +88,7 @@ export class DepthFirst implements Search {
   }
 
   get bytes(): number {
-    return this.#entries.bytes + this.#lists.bytes + BRANCH_BYTES * this.#queue.size;
+    return this.#entries.bytes + this.#listHeads.bytes + BRANCH_BYTES * this.#queue.size;
   }
 
   get isKnownToFail(): boolean {
@@ -103,7 +105,7 @@ export class DepthFirst implements Search {
   longest(): readonly number[] {
     const vias: Via[] = [];
     const { parent, via } = this.#entries;
-    for (let entry = this.#furthest; entry > 0; entry = parent[entry]) vias.push(via[entry]);
+    for (let entry = this.#furthest; entry > FIRST_ENTRY; entry = parent[entry]) vias.push(via[entry]);
     return replayMoves(vias.reverse(), this.#calls, this.#machine, timelineOptions(this.#options));
   }
 
@@ -138,7 +140,7 @@ export class DepthFirst implements Search {
       const via = moves.make(move, configuration, timeline.slot, last);
       if (via === undefined) continue;
       this.#schedule(branch, move + 1);
-      if (via === PASSED_UNSEEN) this.#pass();
+      if (via === PASSED_UNSEEN) this.#passReturn();
       this.#enter(branch, via);
       return;
     }
@@ -159,7 +161,7 @@ export class DepthFirst implements Search {
     const timeline = this.#timeline;
     const configuration = this.#configuration;
     const entries = this.#entries;
-    while (timeline.returning !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
+    while (timeline.returning !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#passReturn();
     const { position } = timeline;
     if (timeline.returning === NO_CALL && this.#accounts.overdrawn(configuration.account).length > 0) {
       // A relaxed order reaches the end, so this pass cannot refute the history. The order is no witness either.
@@ -169,15 +171,16 @@ export class DepthFirst implements Search {
     configuration.normalize();
     if (!this.#admit(position)) return;
     // The reduction `commuting` applies only if an open call moved, passed no return, and settled no other call.
-    const mayCommute = via >= 0 && position === entries.position[parent] && !configuration.hasSettledOthers;
+    const mayCommute =
+      isCallMove(via) && position === entries.position[parent] && !configuration.hasSettledOthers;
     const last = mayCommute ? timeline.slotOf(via) : NO_SLOT;
     const entry = entries.add(configuration, { position, parent, via, last });
-    entries.linkTo(entry, this.#lists);
+    entries.linkTo(entry, this.#listHeads);
     const moves = from.moves + 1;
     this.#noteFurthest(entry, position, moves);
     if (position >= timeline.ahead.barrier) this.#decision = 'not-linearizable';
     if (timeline.returning === NO_CALL) this.#decision = 'linearizable';
-    const crashed = from.crashed + (crashOf(via) >= 0 ? 1 : 0);
+    const crashed = from.crashed + (isCrashMove(via) ? 1 : 0);
     this.#schedule({ entry, moves, crashed, nextMove: 0 }, 0);
   }
 
@@ -189,7 +192,7 @@ export class DepthFirst implements Search {
     this.#furthestMoves = moves;
   }
 
-  #pass(): void {
+  #passReturn(): void {
     this.#configuration.pass(this.#timeline.slot);
     this.#timeline.forward();
     this.#configuration.enter(this.#timeline.entered);
@@ -199,7 +202,7 @@ export class DepthFirst implements Search {
   #admit(position: number): boolean {
     const entries = this.#entries;
     const configuration = this.#configuration;
-    const head = this.#lists.get(position, configuration.state);
+    const head = this.#listHeads.get(position, configuration.state);
     if (head === NOT_STORED) return true;
     let before = NO_ENTRY;
     for (let entry = head; entry !== NO_ENTRY; entry = entries.next[entry]) {
@@ -210,7 +213,7 @@ export class DepthFirst implements Search {
       }
       const comparison = configuration.compare(entries.words, at);
       if (comparison === WEAKER) return false;
-      // The head of the list stays even if it is dominated, because `#lists` points to it.
+      // The head of the list stays even if it is dominated, because `#listHeads` points to it.
       if (comparison === STRONGER && before !== NO_ENTRY) entries.next[before] = entries.next[entry];
       else before = entry;
     }

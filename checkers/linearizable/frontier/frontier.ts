@@ -15,7 +15,7 @@ import { NO_SLOT, PASSED_UNSEEN, type MoveOptions, Moves, type Via } from './mov
 import { hasBit, type OpenCalls } from './open-calls.ts';
 
 const NOT_PASSING = -1;
-/** `#lists` is emptied at this many bytes. Its keys contain the generation, so older keys are never read again. */
+/** `#listHeads` is emptied at this many bytes. Its keys contain the generation, so older keys are never read again. */
 const LISTS_BYTES_MAX = 1 << 20;
 
 /** Records the moves that led to each configuration. Entries keep the number of their trail in `parent`. */
@@ -32,7 +32,8 @@ class ConfigurationSet {
   readonly entries: Entries;
   /** For each entry, whether a later one dominates it. */
   readonly isDominated: boolean[] = [];
-  readonly #lists = new StepTable();
+  /** Entries with the same state form a linked list. This table has its head, by generation and state. */
+  readonly #listHeads = new StepTable();
   readonly #dominance: boolean;
   #generation = 0;
 
@@ -45,13 +46,13 @@ class ConfigurationSet {
     this.entries.clear();
     this.isDominated.length = 0;
     this.#generation++;
-    if (this.#lists.bytes > LISTS_BYTES_MAX) this.#lists.clear();
+    if (this.#listHeads.bytes > LISTS_BYTES_MAX) this.#listHeads.clear();
   }
 
-  /** Adds the configuration unless an existing one dominates it. */
-  add(configuration: Configuration, trail: number, via: Via, last: number): void {
+  /** Adds the configuration unless an existing one dominates it. `last` is the slot that moved last, or NO_SLOT. */
+  add(configuration: Configuration, trail: number, last: number): void {
     const { entries } = this;
-    const head = this.#lists.get(this.#generation, configuration.state);
+    const head = this.#listHeads.get(this.#generation, configuration.state);
     for (let entry = head === NOT_STORED ? NO_ENTRY : head; entry !== NO_ENTRY; entry = entries.next[entry]) {
       if (this.isDominated[entry]) continue;
       const at = entry * entries.stride;
@@ -63,20 +64,10 @@ class ConfigurationSet {
       if (comparison === WEAKER) return;
       if (comparison === STRONGER) this.isDominated[entry] = true;
     }
-    entries.add(configuration, { position: this.#generation, parent: trail, via, last });
+    // `linkTo` finds the list by `position`. No entry needs its `via`, because the trail has the moves.
+    entries.add(configuration, { position: this.#generation, parent: trail, via: PASSED_UNSEEN, last });
     this.isDominated.push(false);
-    entries.linkTo(entries.count - 1, this.#lists);
-  }
-
-  /** Like `add` for an empty set that gets no further configuration, so nothing needs to be compared. */
-  addOnly(configuration: Configuration, trail: number): void {
-    this.entries.add(configuration, {
-      position: this.#generation,
-      parent: trail,
-      via: PASSED_UNSEEN,
-      last: NO_SLOT,
-    });
-    this.isDominated.push(false);
+    entries.linkTo(entries.count - 1, this.#listHeads);
   }
 }
 
@@ -120,7 +111,7 @@ export class Frontier {
     this.#current = new ConfigurationSet(open.words, options.dominance);
     this.#next = new ConfigurationSet(open.words, options.dominance);
     this.#unplaced = new ConfigurationSet(open.words, options.dominance);
-    this.#current.addOnly(this.#configuration, NO_TRAIL);
+    this.#current.add(this.#configuration, NO_TRAIL, NO_SLOT);
   }
 
   /** Number of configurations reached so far, at all moments. */
@@ -177,6 +168,7 @@ export class Frontier {
     }
     this.#expanded = NOT_PASSING;
     this.#reachedEarlier += entries.count;
+    // Swap the two sets, to reuse their memory.
     const passed = this.#current;
     this.#current = this.#next;
     this.#next = passed;
@@ -195,7 +187,7 @@ export class Frontier {
       configuration.used.set(used);
       configuration.hidden.fill(0);
       configuration.hidden.set(hidden);
-      this.#current.add(configuration, NO_TRAIL, PASSED_UNSEEN, NO_SLOT);
+      this.#current.add(configuration, NO_TRAIL, NO_SLOT);
     }
     this.#dropDominated();
   }
@@ -217,9 +209,7 @@ export class Frontier {
     }
   }
 
-  /**
-   * Fast path for a single configuration in which the call has taken effect or is the only open one. False otherwise.
-   */
+  /** A fast path for a single configuration in which the call has only one way to pass. False if it does not apply. */
   #passSingleConfiguration(slot: number): boolean {
     const { entries } = this.#current;
     if (entries.count !== 1) return false;
@@ -227,15 +217,16 @@ export class Frontier {
     configuration.load(entries.words, 0);
     let trail = entries.parent[0];
     if (!hasBit(configuration.used, slot)) {
-      const alone = this.#open.count === 1 && this.#open.crashClassCount === 0 && !this.#machine.hasChoices;
-      if (!alone || this.#open.isPure(slot) || hasBit(configuration.hidden, slot)) return false;
+      const isOnlyMove =
+        this.#open.count === 1 && this.#open.crashClassCount === 0 && !this.#machine.hasChoices;
+      if (!isOnlyMove || this.#open.isPure(slot) || hasBit(configuration.hidden, slot)) return false;
       this.#reachedEarlier++;
       if (!configuration.allows(slot)) {
         this.#current.clear();
         return true;
       }
       configuration.place(slot);
-      trail = this.#extend(trail, this.#open.callAt[slot]);
+      trail = this.#extendTrail(trail, this.#open.callAt[slot]);
     }
     configuration.pass(slot);
     configuration.store(entries.words, 0);
@@ -260,8 +251,9 @@ export class Frontier {
     for (let move = 1; move < this.#moves.count; move++) {
       const via = this.#moves.make(move, this.#configuration, slot, last);
       if (via === undefined) continue;
+      // The reduction `commuting` (moves.ts) applies only if the move has settled no other call.
       const moved = this.#configuration.hasSettledOthers ? NO_SLOT : this.#moves.slotOf(move);
-      this.#classify(slot, this.#extend(trail, via), moved);
+      this.#classify(slot, this.#extendTrail(trail, via), moved);
       // Stop if the new configuration dominates the one that it came from.
       if (this.#unplaced.isDominated[entry]) return;
       this.#configuration.load(entries.words, entry * entries.stride);
@@ -276,13 +268,13 @@ export class Frontier {
     const configuration = this.#configuration;
     const used = hasBit(configuration.used, slot);
     configuration.normalize();
-    if (!used) this.#unplaced.add(configuration, trail, PASSED_UNSEEN, last);
+    if (!used) this.#unplaced.add(configuration, trail, last);
     if (!used && !hasBit(configuration.hidden, slot)) return;
     configuration.pass(slot);
-    this.#next.add(configuration, used ? trail : this.#extend(trail, PASSED_UNSEEN), PASSED_UNSEEN, NO_SLOT);
+    this.#next.add(configuration, used ? trail : this.#extendTrail(trail, PASSED_UNSEEN), NO_SLOT);
   }
 
-  #extend(trail: number, via: Via): number {
+  #extendTrail(trail: number, via: Via): number {
     return this.#trails === undefined ? NO_TRAIL : this.#trails.extend(trail, via);
   }
 

@@ -50,17 +50,17 @@ export interface SuspendedFrontier {
 /** The frontier of one object. The caller numbers the calls. */
 export class LiveFrontier {
   state: LiveState = 'possible';
-  /** Whether every crashed call was counted. If so, an order exists as long as no violation is found. */
+  /** False once crashed calls are no longer counted, or the frontier has given up. Then only violations are certain. */
   #isExact = true;
   readonly #started: StartedModel;
   /** The open calls that will complete, by slot. `#crashed` and `#crashCounts` hold the crashed calls, by class. */
   readonly #calls: (OpenCall | undefined)[] = [];
-  readonly #slots = new Map<number, number>();
-  readonly #free: number[] = [];
+  readonly #slotByCall = new Map<number, number>();
+  readonly #freeSlots: number[] = [];
   readonly #crashed: ModelOperation[] = [];
   readonly #crashCounts: number[] = [];
-  readonly #exact = new ExactAccounts();
-  #replaceAt = MACHINE_BYTES_MIN;
+  readonly #exactAccounts = new ExactAccounts();
+  #replaceAtBytes = MACHINE_BYTES_MIN;
   #machine: StateMachine;
   #open: OpenCalls;
   #frontier: Frontier;
@@ -74,17 +74,16 @@ export class LiveFrontier {
     if (from !== undefined) this.#resume(from);
   }
 
-  /** False if there were too many possibilities to follow. Then only violations are certain. */
   get isExact(): boolean {
     return this.#isExact;
   }
 
   /** Returns the state to save, or undefined if a call is open that will still return. */
   suspend(): SuspendedFrontier | undefined {
-    if (this.#slots.size > 0) return undefined;
+    if (this.#slotByCall.size > 0) return undefined;
     const configurations = this.#frontier.save().map(({ state, account }) => ({
       values: this.#machine.valuesOf(state),
-      used: this.#exact.countsOf(account),
+      used: this.#exactAccounts.countsOf(account),
     }));
     const { state, isExact } = this;
     return { configurations, crashed: this.#crashed, crashCounts: this.#crashCounts, isExact, state };
@@ -93,11 +92,12 @@ export class LiveFrontier {
   /** Handles the invocation of a call that returns at this position. */
   invoke(call: number, operation: ModelOperation, returned: number): void {
     if (this.state !== 'possible') return;
-    const slot = this.#free.pop() ?? this.#calls.length;
+    const slot = this.#freeSlots.pop() ?? this.#calls.length;
     this.#calls[slot] = { operation, returned };
-    this.#slots.set(call, slot);
+    this.#slotByCall.set(call, slot);
+    // The width of a frontier's masks is fixed, so a slot beyond them needs a new frontier.
     if (slot >= this.#open.classAt.length) this.#rebuild(this.#machine);
-    else this.#addCompleted(slot, { operation, returned });
+    else this.#addCompleted(this.#open, slot, { operation, returned });
     this.#frontier.enter([slot]);
   }
 
@@ -114,14 +114,14 @@ export class LiveFrontier {
   }
 
   return(call: number): void {
-    const slot = this.#slots.get(call);
+    const slot = this.#slotByCall.get(call);
     if (slot === undefined) return;
-    this.#slots.delete(call);
+    this.#slotByCall.delete(call);
     if (this.state !== 'possible') return;
     const passed = this.#pass(slot);
     this.#open.remove(slot);
     this.#calls[slot] = undefined;
-    this.#free.push(slot);
+    this.#freeSlots.push(slot);
     if (!passed) this.#giveUp();
     else if (this.#frontier.size === 0) this.state = 'impossible';
     else this.#replaceLargeMachine();
@@ -148,10 +148,10 @@ export class LiveFrontier {
   }
 
   #replaceLargeMachine(): void {
-    if (this.#machine.bytes < this.#replaceAt) return;
+    if (this.#machine.bytes < this.#replaceAtBytes) return;
     const { model, init } = this.#started;
     this.#rebuild(new StateMachine(model, init));
-    this.#replaceAt = Math.max(MACHINE_BYTES_MIN, MACHINE_GROWTH * this.#machine.bytes);
+    this.#replaceAtBytes = Math.max(MACHINE_BYTES_MIN, MACHINE_GROWTH * this.#machine.bytes);
   }
 
   #resume({ configurations, crashed, crashCounts, isExact, state }: SuspendedFrontier): void {
@@ -164,7 +164,7 @@ export class LiveFrontier {
     this.#frontier.resume(
       configurations.map(({ values, used }) => ({
         state: this.#machine.stateOf(...values),
-        account: isExact ? this.#exact.idOf(used) : NONE_USED,
+        account: isExact ? this.#exactAccounts.idOf(used) : NONE_USED,
         used: [],
         hidden: [],
       })),
@@ -174,14 +174,14 @@ export class LiveFrontier {
   /** Copies the configurations into a new frontier: for a new machine, for more slots, or to stop counting crashes. */
   #rebuild(machine: StateMachine): void {
     const kept = this.#frontier.save();
-    const before = this.#machine;
+    const oldMachine = this.#machine;
     this.#machine = machine;
     this.#open = this.#buildOpenCalls();
     this.#frontier = this.#newFrontier();
     this.#frontier.resume(
       kept.map((configuration) => ({
         ...configuration,
-        state: machine.stateOf(...before.valuesOf(configuration.state)),
+        state: machine.stateOf(...oldMachine.valuesOf(configuration.state)),
         account: this.#isExact ? configuration.account : NONE_USED,
       })),
     );
@@ -191,8 +191,8 @@ export class LiveFrontier {
   #buildOpenCalls(): OpenCalls {
     const open = new OpenCalls(this.#machine, OPTIONS);
     open.reserve(Math.max(1, this.#calls.length));
-    this.#open = open;
-    for (const [slot, call] of this.#calls.entries()) if (call !== undefined) this.#addCompleted(slot, call);
+    for (const [slot, call] of this.#calls.entries())
+      if (call !== undefined) this.#addCompleted(open, slot, call);
     for (const [index, operation] of this.#crashed.entries()) {
       const operationClass = this.#machine.classOf(operation);
       for (let count = 0; count < this.#crashCounts[index]; count++) open.addCrashed(index, operationClass);
@@ -200,12 +200,13 @@ export class LiveFrontier {
     return open;
   }
 
-  #addCompleted(slot: number, { operation, returned }: OpenCall): void {
-    this.#open.add(slot, slot, this.#machine.classOf(operation), returned);
+  /** The slot also serves as the number of the call, which only a recorded order would need. */
+  #addCompleted(open: OpenCalls, slot: number, { operation, returned }: OpenCall): void {
+    open.add(slot, slot, this.#machine.classOf(operation), returned);
   }
 
   #newFrontier(): Frontier {
-    const accounts = this.#isExact ? this.#exact : unlimitedAccounts;
+    const accounts = this.#isExact ? this.#exactAccounts : unlimitedAccounts;
     const commuting = this.#started.model.commutes !== undefined;
     return new Frontier(this.#machine, this.#open, accounts, { symmetry: true, dominance: true, commuting });
   }

@@ -39,8 +39,7 @@ export class LookAhead {
   readonly #calls: Calls;
   /** Undefined if nothing is known. */
   readonly #uses: Uses | undefined;
-  /** A cache for `#usageOf`. Undefined: not looked up yet. Null: looked up, and the state has no usage. */
-  readonly #usageByState: (Usage | null | undefined)[] = [];
+  readonly #usageByState: (Usage | 'unknown' | undefined)[] = [];
   /** The state that stands for every state whose value does not matter, or no longer matters. */
   readonly #spent: number = NO_STATE;
 
@@ -64,14 +63,14 @@ export class LookAhead {
   /** Whether later calls allow a call of this class to take effect in this state, at this position. */
   admits(state: number, operationClass: number, position: number): boolean {
     if (this.#uses === undefined) return true;
-    const use = this.#usageOf(state);
-    if (use === undefined || use.writeCount !== 1) return true;
+    const usage = this.#usageOf(state);
+    if (usage === undefined || usage.writeCount !== 1) return true;
     const { leftUsage } = this.#uses.access(operationClass);
-    if (leftUsage === undefined || leftUsage === use) return true;
+    if (leftUsage === undefined || leftUsage === usage) return true;
     // The call would overwrite a value that never comes back. Its readers must have begun, and if exactly one call
     // changes the value, as a compare-and-set does, this must be that call.
-    if (position < use.neededUntil) return false;
-    return use.changers !== 1 || use.changerClass === operationClass;
+    if (position < usage.neededUntil) return false;
+    return usage.changerCount !== 1 || usage.changerClass === operationClass;
   }
 
   /** Whether calls of this class certainly need or leave another value than that of the state. */
@@ -84,11 +83,14 @@ export class LookAhead {
 
   /** The state, or its representative. Both allow the same orders from this position on. */
   normalize(state: number, position: number): number {
-    const use = this.#usageOf(state);
-    if (use === undefined || use.isNeededAbsent) return state;
+    const usage = this.#usageOf(state);
+    if (usage === undefined || usage.isNeededAbsent) return state;
     const isNoLongerNeeded =
-      use.writeCount === 1 && position >= use.neededUntil && use.changers === 0 && !use.mayBeChanged;
-    return isNoLongerNeeded || !use.matters ? this.#spent : state;
+      usage.writeCount === 1 &&
+      position >= usage.neededUntil &&
+      usage.changerCount === 0 &&
+      !usage.isNeededByCrashed;
+    return isNoLongerNeeded || !usage.isNeededOrInitial ? this.#spent : state;
   }
 
   /**
@@ -99,10 +101,10 @@ export class LookAhead {
    * is still to come. Nor does it hold if some call needs a value to be absent: a write that is still to come could
    * satisfy that call.
    */
-  isOnce(operationClass: number): boolean {
-    const use = this.#uses?.access(operationClass).leftUsage;
-    if (use === undefined || this.#uses?.needsAbsence === true || use.mayBeChanged) return false;
-    return use.writeCount === 1 || !use.matters;
+  isWrittenOnce(operationClass: number): boolean {
+    const usage = this.#uses?.access(operationClass).leftUsage;
+    if (usage === undefined || this.#uses?.needsAbsence === true || usage.isNeededByCrashed) return false;
+    return usage.writeCount === 1 || !usage.isNeededOrInitial;
   }
 
   /**
@@ -110,8 +112,8 @@ export class LookAhead {
    * and was read.
    */
   isHideable(operationClass: number): boolean {
-    const use = this.#uses?.access(operationClass).leftUsage;
-    return use === undefined || use.writeCount !== 1 || !use.isNeededByCompleted;
+    const usage = this.#uses?.access(operationClass).leftUsage;
+    return usage === undefined || usage.writeCount !== 1 || !usage.isNeededByCompleted;
   }
 
   /**
@@ -122,9 +124,9 @@ export class LookAhead {
    * call, and calls that write the value it needs. Last round: all others, which can wait.
    */
   roundOf(operationClass: number, returning: number, position: number): number {
-    const use = this.#uses?.access(operationClass).leftUsage;
-    if (use === undefined || use.settledAt <= position) return 0;
-    const isWanted = operationClass === returning || use.value === this.#uses?.access(returning).needs;
+    const usage = this.#uses?.access(operationClass).leftUsage;
+    if (usage === undefined || usage.settledAt <= position) return 0;
+    const isWanted = operationClass === returning || usage.value === this.#uses?.access(returning).needs;
     return isWanted ? 1 : ROUNDS - 1;
   }
 
@@ -133,8 +135,10 @@ export class LookAhead {
     const representatives = new Map<number, number>();
     return classes.map((operationClass, call) => {
       const { needs, leftUsage } = uses.access(operationClass);
-      if (leftUsage === undefined || leftUsage.matters || leftUsage.isNeededAbsent) return operationClass;
+      if (leftUsage === undefined || leftUsage.isNeededOrInitial || leftUsage.isNeededAbsent)
+        return operationClass;
       const isCrashed = this.#calls.hasCrashed(call) ? 1 : 0;
+      // Crashed and completed calls keep separate classes, so the key packs both facts into one number.
       const neededValueAndCrash = 2 * needs + isCrashed;
       const representative = representatives.get(neededValueAndCrash) ?? operationClass;
       representatives.set(neededValueAndCrash, representative);
@@ -146,11 +150,11 @@ export class LookAhead {
   #usageOf(state: number): Usage | undefined {
     if (this.#uses === undefined) return undefined;
     const known = this.#usageByState[state];
-    if (known !== undefined) return known ?? undefined;
+    if (known !== undefined) return known === 'unknown' ? undefined : known;
     const value = this.#machine.valueOf(state);
-    const use = value === undefined ? undefined : this.#uses.ofJson(value as Json);
-    this.#usageByState[state] = use ?? null;
-    return use;
+    const usage = value === undefined ? undefined : this.#uses.findUsage(value as Json);
+    this.#usageByState[state] = usage ?? 'unknown';
+    return usage;
   }
 
   /** A state whose value occurs nowhere in this history. */

@@ -21,6 +21,14 @@ export function viaCrash(index: number): Via {
   return -2 - index;
 }
 
+export function isCallMove(via: Via): boolean {
+  return via > PASSED_UNSEEN;
+}
+
+export function isCrashMove(via: Via): boolean {
+  return via < PASSED_UNSEEN;
+}
+
 /** The inverse of `viaCrash`. */
 export function crashOf(via: Via): number {
   return -2 - via;

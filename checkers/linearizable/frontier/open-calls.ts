@@ -27,19 +27,17 @@ export class OpenCalls {
   blind = new Int32Array(0);
   /** Blind calls that may be overwritten unseen. */
   hideable = new Int32Array(0);
-  /** Calls that write a value which is written only once (`LookAhead.isOnce`). */
+  /** Calls that write a value which is written only once (`LookAhead.isWrittenOnce`). */
   writtenOnce = new Int32Array(0);
   optional = new Int32Array(0);
-  /** The class and the number of the call in each slot. */
+  /** For each slot, the class of its call and the call itself. */
   classAt = new Int32Array(0);
   callAt = new Int32Array(0);
-  /** Slots of calls that are not pure, in order of return. */
+  /** The slots in order of return. Pure calls are left out, because they take effect eagerly and need no move. */
   byReturn = new Int32Array(0);
   /** The number of slots in `byReturn`. */
   count = 0;
-  /**
-   * Number of classes of open crashed calls. The arrays have each class and its count, in order of first invocation.
-   */
+  /** The classes of the open crashed calls, in order of first invocation, and the number of calls of each. */
   crashClassCount = 0;
   readonly crashClasses: number[] = [];
   readonly crashCounts: number[] = [];
@@ -125,11 +123,7 @@ export class OpenCalls {
     return this.#options.hiding && this.#machine.isBlind(operationClass);
   }
 
-  /**
-   * Opens a call.
-   *
-   * @param returned any number that grows with the time of its return
-   */
+  /** Opens a call. `returned` is any number that grows with the time of its return. */
   add(slot: number, call: number, operationClass: number, returned: number): void {
     this.classAt[slot] = operationClass;
     this.callAt[slot] = call;
@@ -142,7 +136,7 @@ export class OpenCalls {
       setBit(this.blind, slot);
       if (this.#ahead?.isHideable(operationClass) !== false) setBit(this.hideable, slot);
     }
-    if (this.#ahead?.isOnce(operationClass) === true) setBit(this.writtenOnce, slot);
+    if (this.#ahead?.isWrittenOnce(operationClass) === true) setBit(this.writtenOnce, slot);
     if (operationClass >= this.#countByClass.length)
       this.#countByClass = grown(this.#countByClass, 2 * operationClass);
     this.#countByClass[operationClass]++;

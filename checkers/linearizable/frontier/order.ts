@@ -6,21 +6,20 @@ import type { Calls } from '../calls.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { Configuration } from './configuration.ts';
 import { RelaxedAccounts } from './crashes.ts';
-import { crashOf, PASSED_UNSEEN, type Via } from './moves.ts';
+import { crashOf, isCrashMove, PASSED_UNSEEN, type Via } from './moves.ts';
 import { hasBit } from './open-calls.ts';
 import { NO_CALL, Timeline, type TimelineOptions } from './timeline.ts';
 
-/** A doubly linked list of calls, which can grow at its end and in its middle. */
-class GrowingOrder {
-  /**
-   * For each place, its call, the next place, and the previous place. Place 0 is both before the first and after
-   * the last.
-   */
-  readonly #calls: number[] = [NO_CALL];
-  readonly #next: number[] = [0];
-  readonly #previous: number[] = [0];
+/** The place that comes both after the last call and before the first. */
+const END = 0;
 
-  /** Inserts the call before this place (before place 0: at the end), and returns its own place. */
+/** The calls of an order as a doubly linked ring, because hidden calls are inserted in the middle. */
+class GrowingOrder {
+  readonly #calls: number[] = [NO_CALL];
+  readonly #next: number[] = [END];
+  readonly #previous: number[] = [END];
+
+  /** Returns the place of the inserted call. */
   insert(call: number, before: number): number {
     const previous = this.#previous[before];
     const place = this.#calls.push(call) - 1;
@@ -31,26 +30,22 @@ class GrowingOrder {
     return place;
   }
 
-  /** The last place, or 0 if the order is empty. */
   get last(): number {
-    return this.#previous[0];
+    return this.#previous[END];
   }
 
-  /** Inserts the call after this place (after place 0: at the beginning). */
   insertAfter(call: number, place: number): void {
     this.insert(call, this.#next[place]);
   }
 
   calls(): number[] {
     const calls: number[] = [];
-    for (let place = this.#next[0]; place !== 0; place = this.#next[place]) {
+    for (let place = this.#next[END]; place !== END; place = this.#next[place]) {
       calls.push(this.#calls[place]);
     }
     return calls;
   }
 }
-
-const END = 0;
 
 class Replay {
   readonly #calls: Calls;
@@ -82,16 +77,15 @@ class Replay {
   make(via: Via): boolean {
     const timeline = this.#timeline;
     const configuration = this.#configuration;
-    if (via < PASSED_UNSEEN && !this.#hasCrashedCallLeft(crashOf(via))) return false;
     if (via === PASSED_UNSEEN) {
       this.#placeHidden(timeline.returning, timeline.slot);
       this.#pass();
+    } else if (isCrashMove(via)) {
+      const index = crashOf(via);
+      if (!this.#hasCrashedCallLeft(index)) return false;
+      this.#append(this.#takeCrashedCall(index), () => configuration.placeCrashed(index));
     } else {
-      const place = this.#order.insert(via >= 0 ? via : this.#takeCrashedCall(crashOf(via)), END);
-      const hidden = configuration.hidden.slice();
-      if (via >= 0) configuration.place(timeline.slotOf(via));
-      else configuration.placeCrashed(crashOf(via));
-      this.#noteHidden(hidden, place);
+      this.#append(via, () => configuration.place(timeline.slotOf(via)));
     }
     this.#passPlacedCalls();
     return true;
@@ -108,12 +102,15 @@ class Replay {
     else this.#order.insert(call, this.#hiddenBehind.get(slot) ?? END);
   }
 
-  /** Records that the call at `place` overwrote each call that is hidden now but not in the mask `before`. */
-  #noteHidden(before: Int32Array, place: number): void {
+  /** Appends the call to the order, lets it take effect, and records which calls it has hidden. */
+  #append(call: number, takeEffect: () => void): void {
+    const place = this.#order.insert(call, END);
+    const hiddenBefore = this.#configuration.hidden.slice();
+    takeEffect();
     const { byReturn, count } = this.#timeline.open;
     for (let at = 0; at < count; at++) {
       const slot = byReturn[at];
-      if (!hasBit(before, slot) && hasBit(this.#configuration.hidden, slot))
+      if (!hasBit(hiddenBefore, slot) && hasBit(this.#configuration.hidden, slot))
         this.#hiddenBehind.set(slot, place);
     }
   }
@@ -146,9 +143,7 @@ class Replay {
     const byIndex: number[][] = [];
     for (let call = 0; call < calls.length; call++) {
       if (!calls.hasCrashed(call)) continue;
-      const index = this.#timeline.slotOf(call);
-      if (index === byIndex.length) byIndex.push([call]);
-      else byIndex[index].push(call);
+      (byIndex[this.#timeline.crashIndexOf(call)] ??= []).push(call);
     }
     return byIndex;
   }

@@ -18,7 +18,11 @@ export interface TimelineOptions extends OpenCallsOptions {
   readonly lookAhead: boolean;
 }
 
-/** A cursor over the invocations and returns of a part. The search moves it forward and back. */
+/** The event of an invocation is the call's number. That of a return is its bitwise complement, which is negative. */
+function isInvocation(event: number): boolean {
+  return event >= 0;
+}
+
 export class Timeline {
   readonly open: OpenCalls;
   readonly ahead: LookAhead;
@@ -31,7 +35,6 @@ export class Timeline {
   slot = 0;
   /** Slots of the calls invoked since the previous return. Valid only directly after a move forward. */
   entered: number[] = [];
-  /** A call's number for its invocation, and the bitwise complement for its return. */
   readonly #events: Int32Array;
   readonly #classes: Int32Array;
   /** For a completed call its slot. For a crashed call the index of its class. */
@@ -52,17 +55,16 @@ export class Timeline {
     this.open = new OpenCalls(machine, options, this.ahead);
     this.#slots = new Int32Array(calls.length);
     this.#assignSlots(options.crashCounts);
-    this.#enter();
+    this.#openUntilNextReturn();
   }
 
   forward(): void {
     this.open.remove(this.slot);
     this.#next++;
     this.open.position = ++this.position;
-    this.#enter();
+    this.#openUntilNextReturn();
   }
 
-  /** Moves to a position, forward or back. */
   moveTo(position: number): void {
     while (this.position > position) this.#back();
     while (this.position < position) this.forward();
@@ -77,6 +79,11 @@ export class Timeline {
     return this.#slots[call];
   }
 
+  /** The index of a crashed call's class in `OpenCalls.crashClasses`. */
+  crashIndexOf(call: number): number {
+    return this.#slots[call];
+  }
+
   #assignSlots(crashCounts: boolean): void {
     const free: number[] = [];
     const indices = new Map<number, number>();
@@ -84,7 +91,7 @@ export class Timeline {
     let crashed = 0;
     for (let at = 0; at < this.#events.length; at++) {
       const event = this.#events[at];
-      if (event < 0) {
+      if (!isInvocation(event)) {
         free.push(this.#slots[~event]);
       } else if (this.#returned[event] !== NEVER) {
         this.#slots[event] = free.pop() ?? slots++;
@@ -98,37 +105,35 @@ export class Timeline {
     this.open.reserve(Math.max(1, slots));
   }
 
-  /** Opens the calls that are invoked before the next return. */
-  #enter(): void {
+  #openUntilNextReturn(): void {
     this.entered = [];
     const events = this.#events;
-    for (; this.#next < events.length && events[this.#next] >= 0; this.#next++) {
-      const event = events[this.#next];
-      const slot = this.slotOf(event);
-      const returned = this.#returned[event];
-      if (returned === NEVER) {
-        this.open.addCrashed(slot, this.classOf(event));
-        continue;
+    for (; this.#next < events.length && isInvocation(events[this.#next]); this.#next++) {
+      const call = events[this.#next];
+      if (this.#returned[call] === NEVER) {
+        this.open.addCrashed(this.crashIndexOf(call), this.classOf(call));
+      } else {
+        this.#openCall(call);
+        this.entered.push(this.slotOf(call));
       }
-      this.#openCall(event, returned);
-      this.entered.push(slot);
     }
     this.#findReturningCall();
   }
 
+  /** Undoes `forward`: closes the calls that were invoked since the previous return, and opens its call again. */
   #back(): void {
     let event = this.#events[--this.#next];
-    for (; event >= 0; event = this.#events[--this.#next]) {
-      if (this.#returned[event] === NEVER) this.open.removeCrashed(this.slotOf(event));
+    for (; isInvocation(event); event = this.#events[--this.#next]) {
+      if (this.#returned[event] === NEVER) this.open.removeCrashed(this.crashIndexOf(event));
       else this.open.remove(this.slotOf(event));
     }
     this.open.position = --this.position;
     this.#findReturningCall();
-    this.#openCall(this.returning, this.#returned[this.returning]);
+    this.#openCall(this.returning);
   }
 
-  #openCall(call: number, returned: number): void {
-    this.open.add(this.slotOf(call), call, this.classOf(call), returned);
+  #openCall(call: number): void {
+    this.open.add(this.slotOf(call), call, this.classOf(call), this.#returned[call]);
     if (this.#calls.isOptional(call)) this.open.makeOptional(this.slotOf(call));
   }
 

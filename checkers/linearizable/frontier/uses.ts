@@ -26,19 +26,16 @@ export interface Usage {
   readonly value: number;
   /** How often the value appears: by writes, and as the initial value. */
   writeCount: number;
-  /** Some call needs the value, or it is the initial one. */
-  matters: boolean;
-  /** Some completed call needs the value. */
+  isNeededOrInitial: boolean;
   isNeededByCompleted: boolean;
-  /** Some call needs the value to be absent. */
   isNeededAbsent: boolean;
   /** Number of returns before the invocation of the last completed call that needs the value. */
   neededUntil: number;
   /** Number of completed calls that need the value and change it, and the class of one of them. */
-  changers: number;
+  changerCount: number;
   changerClass: number;
-  /** A crashed call needs the value and may or may not change it. */
-  mayBeChanged: boolean;
+  /** If so, it is not certain whether the value was changed, because that call may not have taken effect. */
+  isNeededByCrashed: boolean;
   /**
    * Number of returns after which no new call needs the value, nor the value that it is changed to, and so on.
    * NEVER if the value is written several times, or if it is not certain which call changes it.
@@ -51,7 +48,7 @@ export class Uses {
   needsAbsence = false;
   readonly #calls: Calls;
   readonly #accesses: Access[] = [];
-  readonly #uses = new Map<number, Usage>();
+  readonly #usages = new Map<number, Usage>();
 
   private constructor(calls: Calls) {
     this.#calls = calls;
@@ -69,16 +66,17 @@ export class Uses {
     events: Int32Array,
   ): Uses | undefined {
     const uses = new Uses(calls);
-    if (machine.model.cell === undefined || !uses.#describe(machine, classes)) return undefined;
-    const initial = uses.of(calls.values.idOf(machine.initialValue as Json));
+    if (machine.model.cell === undefined || !uses.#readAccesses(machine, classes)) return undefined;
+    const initial = uses.#getOrCreateUsage(calls.values.idOf(machine.initialValue as Json));
     initial.writeCount++;
-    initial.matters = true;
+    initial.isNeededOrInitial = true;
     let position = 0;
     events.forEach((event) => {
-      if (event < 0) position++;
+      const isReturn = event < 0;
+      if (isReturn) position++;
       else uses.#countCall(event, classes[event], position);
     });
-    uses.#uses.forEach((use) => uses.#settle(use));
+    uses.#usages.forEach((usage) => uses.#computeSettledAt(usage));
     return uses;
   }
 
@@ -86,31 +84,30 @@ export class Uses {
     return this.#accesses[operationClass];
   }
 
-  /** The use of a value, created on first access. */
-  of(value: number): Usage {
-    return getOrInsert(this.#uses, value, () => ({
+  #getOrCreateUsage(value: number): Usage {
+    return getOrInsert(this.#usages, value, () => ({
       value,
       writeCount: 0,
-      matters: false,
+      isNeededOrInitial: false,
       isNeededByCompleted: false,
       isNeededAbsent: false,
       neededUntil: 0,
-      changers: 0,
+      changerCount: 0,
       changerClass: NO_CLASS,
-      mayBeChanged: false,
+      isNeededByCrashed: false,
       settledAt: NOT_COMPUTED,
     }));
   }
 
-  /** The use of a value. Undefined if the value does not occur in the history. */
-  ofJson(value: Json): Usage | undefined {
+  /** The usage of a value. Undefined if the value does not occur in the history. */
+  findUsage(value: Json): Usage | undefined {
     const { values } = this.#calls;
     // `idOf` would add values that exist only in the search to the history's table of values.
-    return values.has(value) ? this.#uses.get(values.idOf(value)) : undefined;
+    return values.has(value) ? this.#usages.get(values.idOf(value)) : undefined;
   }
 
   /** Reads the model's description of every class. False if one is missing. */
-  #describe(machine: StateMachine, classes: Int32Array): boolean {
+  #readAccesses(machine: StateMachine, classes: Int32Array): boolean {
     for (let call = 0; call < classes.length; call++) {
       const operationClass = classes[call];
       if (operationClass in this.#accesses) continue;
@@ -126,13 +123,13 @@ export class Uses {
     const idOf = (value: Json | undefined): number =>
       value === undefined ? NO_VALUE : this.#calls.values.idOf(value);
     if (lacks !== undefined) {
-      this.of(idOf(lacks)).isNeededAbsent = true;
+      this.#getOrCreateUsage(idOf(lacks)).isNeededAbsent = true;
       this.needsAbsence = true;
     }
     return {
       needs: idOf(needs),
       leaves: idOf(leaves),
-      leftUsage: leaves === undefined ? undefined : this.of(idOf(leaves)),
+      leftUsage: leaves === undefined ? undefined : this.#getOrCreateUsage(idOf(leaves)),
     };
   }
 
@@ -140,28 +137,28 @@ export class Uses {
     const { needs, leaves, leftUsage } = this.access(operationClass);
     if (leftUsage !== undefined) leftUsage.writeCount++;
     if (needs === NO_VALUE) return;
-    const use = this.of(needs);
-    use.matters = true;
+    const usage = this.#getOrCreateUsage(needs);
+    usage.isNeededOrInitial = true;
     if (this.#calls.hasCrashed(call)) {
-      use.mayBeChanged = true;
+      usage.isNeededByCrashed = true;
       return;
     }
-    use.isNeededByCompleted = true;
-    use.neededUntil = position;
+    usage.isNeededByCompleted = true;
+    usage.neededUntil = position;
     if (leaves === NO_VALUE || leaves === needs) return;
-    use.changers++;
-    use.changerClass = operationClass;
+    usage.changerCount++;
+    usage.changerClass = operationClass;
   }
 
-  /** Computes `settledAt` of a value and of every value that it is changed to. */
-  #settle(use: Usage): void {
+  /** Also covers every value that this one is changed to. */
+  #computeSettledAt(usage: Usage): void {
     const chain: Usage[] = [];
-    let next: Usage | undefined = use;
+    let next: Usage | undefined = usage;
     while (next?.settledAt === NOT_COMPUTED) {
       // Marks the value as visited. NEVER stays if the chain of changes leads back to this value.
       next.settledAt = NEVER;
       chain.push(next);
-      next = next.changers === 1 ? this.access(next.changerClass).leftUsage : undefined;
+      next = next.changerCount === 1 ? this.access(next.changerClass).leftUsage : undefined;
     }
     // Walk the chain backwards: a value is settled once it and all its successors are.
     let settledAt = next?.settledAt ?? 0;
@@ -173,7 +170,13 @@ export class Uses {
 }
 
 /** The position from which no new call needs the value itself. */
-function lastNeededAt({ matters, writeCount, mayBeChanged, changers, neededUntil }: Usage): number {
-  if (!matters) return 0;
-  return writeCount === 1 && !mayBeChanged && changers <= 1 ? neededUntil : NEVER;
+function lastNeededAt({
+  isNeededOrInitial,
+  writeCount,
+  isNeededByCrashed,
+  changerCount,
+  neededUntil,
+}: Usage): number {
+  if (!isNeededOrInitial) return 0;
+  return writeCount === 1 && !isNeededByCrashed && changerCount <= 1 ? neededUntil : NEVER;
 }

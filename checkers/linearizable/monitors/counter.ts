@@ -15,12 +15,14 @@
 import type { Json } from '../../../harness/base/json.ts';
 import { NEVER, type Calls } from '../calls.ts';
 import { DeadlineHeap } from '../../common/deadline-heap.ts';
-import { inapplicable, type Monitor, type MonitorVerdict } from './monitor.ts';
+import { inapplicable, invalid, type Monitor, type MonitorVerdict } from './monitor.ts';
 import { orderBy } from './order.ts';
 import { plural } from '../../../harness/base/words.ts';
 
 /** Level of a call that is not a read, or of a read that crashed. */
 const NO_LEVEL = -1;
+/** Place of an add that has not taken effect. */
+const UNPLACED = 0;
 
 /** The history, reduced to adds and the levels of reads. */
 interface CounterHistory {
@@ -29,14 +31,20 @@ interface CounterHistory {
   readonly levels: Int32Array;
 }
 
-/** The result of the sweep, or why it failed. */
+/** When the call `due` returned, more adds (`done`) had taken effect than `read`, invoked later, reports. */
+interface TooLow {
+  readonly kind: 'too-low';
+  readonly read: number;
+  readonly due: number;
+  readonly done: number;
+}
+
 type SweepResult =
-  /** `slots` has each add's place among the adds, counted from 1. It is 0 for an add that is left out. */
-  | { readonly slots: Int32Array }
-  /** This read counts more adds than had begun. */
-  | { readonly tooHigh: number }
-  /** When the call `at` returned, more adds (`done`) had taken effect than `read`, invoked later, reports. */
-  | { readonly read: number; readonly at: number; readonly done: number };
+  /** `places` has each add's place among the adds, counted from 1, or UNPLACED. */
+  | { readonly kind: 'ordered'; readonly places: Int32Array }
+  /** The read counts more adds than had begun. */
+  | { readonly kind: 'too-high'; readonly read: number }
+  | TooLow;
 
 /** For each call, the lowest level among the reads from that call on. */
 function findCeilings({ levels }: CounterHistory): Int32Array {
@@ -54,7 +62,7 @@ function sweep(history: CounterHistory): SweepResult {
   const { invoked, returned } = calls.columns;
   const ceilings = findCeilings(history);
   const openAdds = new DeadlineHeap(returned);
-  const slots = new Int32Array(calls.length);
+  const places = new Int32Array(calls.length);
   let begun = 0;
   let done = 0;
   for (const due of orderBy(returned)) {
@@ -65,25 +73,25 @@ function sweep(history: CounterHistory): SweepResult {
     }
     const isDueAdd = isAdd[due] === 1;
     // An add that an earlier read needed has taken effect already.
-    if (isDueAdd && slots[due] !== 0) continue;
+    if (isDueAdd && places[due] !== UNPLACED) continue;
     const needed = isDueAdd ? done + 1 : levels[due];
     const ceiling = ceilings[begun];
-    if (needed > ceiling) return { read: levels.indexOf(ceiling, begun), at: due, done: needed };
-    if (isDueAdd) slots[due] = ++done;
+    if (needed > ceiling) return { kind: 'too-low', read: levels.indexOf(ceiling, begun), due, done: needed };
+    if (isDueAdd) places[due] = ++done;
     while (done < needed) {
       const next = openAdds.pop();
-      if (next === undefined) return { tooHigh: due };
-      if (slots[next] === 0) slots[next] = ++done;
+      if (next === undefined) return { kind: 'too-high', read: due };
+      if (places[next] === UNPLACED) places[next] = ++done;
     }
   }
-  return { slots };
+  return { kind: 'ordered', places };
 }
 
 /** Each read follows the add that brings the counter to the read's level. */
-function buildOrder({ levels, isAdd }: CounterHistory, slots: Int32Array): number[] {
+function buildOrder({ levels, isAdd }: CounterHistory, places: Int32Array): number[] {
   // Add number n gets the sort key 2n, and a read of level n gets 2n + 1. Calls that are left out sort last.
-  const keys = slots.map((slot, call) => {
-    if (isAdd[call] === 1) return slot === 0 ? NEVER : 2 * slot;
+  const keys = places.map((place, call) => {
+    if (isAdd[call] === 1) return place === UNPLACED ? NEVER : 2 * place;
     const level = levels[call];
     return level === NO_LEVEL ? NEVER : 2 * level + 1;
   });
@@ -99,24 +107,24 @@ const CONFLICT_ADDS_MAX = 30;
  * A minimal conflict for a read whose result is too low. Besides the read it has an earlier read of a higher level, or
  * an earlier read of the same level and an add in between, or one more earlier add than the read counts.
  */
-function findTooLowConflict(history: CounterHistory, { read, at }: { read: number; at: number }): number[] {
+function findTooLowConflict(history: CounterHistory, { read, due }: TooLow): number[] {
   const { calls, isAdd, levels } = history;
-  if (isAdd[at] === 0) return [at, read].sort((a, b) => a - b);
+  if (isAdd[due] === 0) return [due, read].sort((a, b) => a - b);
   const { invoked, returned } = calls.columns;
   const readInvoked = invoked[read];
   const before = [...returned.keys()].filter((call) => returned[call] < readInvoked);
   before.sort((a, b) => returned[a] - returned[b]);
   const sameLevelRead = before.find((call) => levels[call] === levels[read]);
-  const since = returned[sameLevelRead ?? read];
-  const addBetween = before.find((call) => isAdd[call] === 1 && invoked[call] > since);
-  if (sameLevelRead !== undefined && addBetween !== undefined)
-    return [sameLevelRead, addBetween, read].sort((a, b) => a - b);
+  if (sameLevelRead !== undefined) {
+    const addBetween = before.find((call) => isAdd[call] === 1 && invoked[call] > returned[sameLevelRead]);
+    if (addBetween !== undefined) return [sameLevelRead, addBetween, read].sort((a, b) => a - b);
+  }
   const addsNeeded = levels[read] + 1;
   if (addsNeeded > CONFLICT_ADDS_MAX) return [read];
   const lastAdds = before.filter((call) => isAdd[call] === 1).slice(-addsNeeded);
   const conflict = [...lastAdds, read].sort((a, b) => a - b);
   // The adds prove the read wrong only if they fail without the rest of the history.
-  return 'slots' in sweep(pick(history, conflict)) ? [read] : conflict;
+  return sweep(pick(history, conflict)).kind === 'ordered' ? [read] : conflict;
 }
 
 function pick({ calls, isAdd, levels }: CounterHistory, selected: readonly number[]): CounterHistory {
@@ -141,11 +149,9 @@ class CounterCheck {
   run(): MonitorVerdict {
     const { columns, functions } = this.#calls;
     const unknown = columns.f.find((f) => !this.#isAddFunction[f] && functions[f] !== 'read');
-    if (unknown !== undefined) {
-      return inapplicable(`${functions[unknown]} is neither an addition nor a read`);
-    }
+    if (unknown !== undefined) return inapplicable(`${functions[unknown]} is neither an addition nor a read`);
     const amount = this.#findAmount();
-    if (typeof amount === 'string') return inapplicable(amount);
+    if (typeof amount !== 'number') return amount;
     const isAdd = new Uint8Array(this.#calls.length);
     const levels = new Int32Array(isAdd.length).fill(NO_LEVEL);
     for (let call = 0; call < isAdd.length; call++) {
@@ -158,22 +164,21 @@ class CounterCheck {
     return this.#decide({ calls: this.#calls, isAdd, levels });
   }
 
-  /** The amount that every add adds, 1 if there are no adds; or why the monitor does not apply. */
-  #findAmount(): number | string {
+  /** The amount that every add adds, 1 if there are no adds; or the verdict that the monitor does not apply. */
+  #findAmount(): number | MonitorVerdict {
     const { f, argument } = this.#calls.columns;
     let amountId: number | undefined;
     for (let call = 0; call < f.length; call++) {
       if (!this.#isAddFunction[f[call]]) continue;
       amountId ??= argument[call];
-      if (argument[call] !== amountId) return 'different amounts are added';
+      if (argument[call] !== amountId) return inapplicable('different amounts are added');
     }
     if (amountId === undefined) return 1;
     const amount = this.#calls.values.at(amountId);
-    if (typeof amount !== 'number' || !Number.isInteger(amount) || amount === 0) {
-      return 'the amount added is not a non-zero integer';
-    }
+    if (typeof amount !== 'number' || !Number.isInteger(amount) || amount === 0)
+      return inapplicable('the amount added is not a non-zero integer');
     const greatest = Math.abs(this.#initial) + Math.abs(amount) * f.length;
-    return greatest <= Number.MAX_SAFE_INTEGER ? amount : 'the sums are too large to be exact';
+    return greatest <= Number.MAX_SAFE_INTEGER ? amount : inapplicable('the sums are too large to be exact');
   }
 
   /** How many adds precede a read; undefined if no number of adds gives its result. */
@@ -194,15 +199,14 @@ class CounterCheck {
 
   #decide(history: CounterHistory): MonitorVerdict {
     const result = sweep(history);
-    if ('slots' in result) return { valid: true, order: () => buildOrder(history, result.slots) };
-    if ('tooHigh' in result) {
-      const reason = `the counter reads ${this.#showResult(result.tooHigh)} before enough additions had begun`;
-      return { valid: false, conflict: [result.tooHigh], reason };
-    }
-    const { read, at, done } = result;
+    if (result.kind === 'ordered') return { valid: true, order: () => buildOrder(history, result.places) };
+    const { read } = result;
+    if (result.kind === 'too-high')
+      return invalid([read], `the counter reads ${this.#showResult(read)} before enough additions had begun`);
+    const { due, done } = result;
     const why =
-      history.isAdd[at] === 0
-        ? `after it was read as ${this.#showResult(at)}`
+      history.isAdd[due] === 0
+        ? `after it was read as ${this.#showResult(due)}`
         : `when at least ${plural(done, 'addition')} had been done`;
     const reason = `the counter reads ${this.#showResult(read)} ${why}`;
     return { valid: false, conflict: findTooLowConflict(history, result), reason };

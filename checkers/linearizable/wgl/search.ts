@@ -48,10 +48,7 @@ class Order {
     return { call: this.#calls[this.#depth], state: this.#states[this.#depth] };
   }
 
-  /**
-   * Remembers the current order if it contains more completed calls than any before. Called only before the search
-   * backtracks.
-   */
+  /** Remembers the current order if it has more completed calls than any before. */
   keepIfLongest(completed: number): void {
     if (completed <= this.#longestCompleted) return;
     this.#longest.set(this.#calls.subarray(this.#shared, this.#depth), this.#shared);
@@ -64,41 +61,40 @@ class Order {
   }
 }
 
-/** Numbers the calls for the bitset: completed calls first, each kind in order of invocation. */
-function numberCalls(calls: Calls): { readonly numbers: Int32Array; readonly completed: number } {
-  const completed = calls.completed;
-  const numbers = new Int32Array(calls.length);
+/** The bit of each call in the set of placed calls: completed calls first, each kind in order of invocation. */
+function assignBits(calls: Calls, completed: number): Int32Array {
+  const bits = new Int32Array(calls.length);
   let nextCompleted = 0;
   let nextCrashed = completed;
   for (let call = 0; call < calls.length; call++) {
-    numbers[call] = calls.hasCrashed(call) ? nextCrashed++ : nextCompleted++;
+    bits[call] = calls.hasCrashed(call) ? nextCrashed++ : nextCompleted++;
   }
-  return { numbers, completed };
+  return bits;
 }
 
 /** Exponential in the number of concurrent calls in the worst case. */
 export class WingGongLowe implements Search {
   readonly name = 'wgl';
-  /** The search knows only that no order exists. */
+  /** This search cannot tell at which return a history fails. */
   readonly failedAt = undefined;
   readonly #machine: StateMachine;
   readonly #list: CallList;
   readonly #classes: Int32Array;
-  readonly #numbers: Int32Array;
+  readonly #bitOfCall: Int32Array;
   readonly #completed: number;
   readonly #reached: Configurations;
   readonly #order: Order;
   #state: number;
-  /** Number of completed calls in the order. */
-  #placed = 0;
+  #placedCompleted = 0;
+  /** The invocation or return in the list that the search looks at next. */
   #node: number;
 
   constructor(calls: Calls, machine: StateMachine) {
-    const { numbers, completed } = numberCalls(calls);
+    const { completed } = calls;
     this.#machine = machine;
     this.#list = new CallList(calls);
     this.#classes = machine.classesOf(calls);
-    this.#numbers = numbers;
+    this.#bitOfCall = assignBits(calls, completed);
     this.#completed = completed;
     this.#reached = new Configurations(completed, calls.length - completed);
     this.#order = new Order(calls.length);
@@ -111,7 +107,7 @@ export class WingGongLowe implements Search {
   }
 
   get position(): number {
-    return this.#placed;
+    return this.#placedCompleted;
   }
 
   get bytes(): number {
@@ -119,16 +115,17 @@ export class WingGongLowe implements Search {
   }
 
   longest(): readonly number[] {
-    this.#order.keepIfLongest(this.#placed);
+    this.#order.keepIfLongest(this.#placedCompleted);
     return this.#order.longest();
   }
 
   advance(paused: () => boolean): Decision | undefined {
     const isPaused = throttled(this.#machine, paused);
-    while (this.#placed < this.#completed) {
+    while (this.#placedCompleted < this.#completed) {
       if (isPaused()) return undefined;
       const call = this.#list.invokedAt(this.#node);
-      if (call >= 0) this.#tryNext(call);
+      const isAtInvocation = call >= 0;
+      if (isAtInvocation) this.#tryNext(call);
       else if (this.#order.isEmpty) return 'not-linearizable';
       else this.#goBack();
     }
@@ -139,34 +136,34 @@ export class WingGongLowe implements Search {
   #tryNext(call: number): void {
     const next = this.#machine.step(this.#state, this.#classes[call]);
     if (next !== ILLEGAL) {
-      const number = this.#numbers[call];
-      this.#reached.mark(number);
+      const bit = this.#bitOfCall[call];
+      this.#reached.mark(bit);
       if (this.#reached.add(next)) {
         this.#order.push(call, this.#state);
         this.#state = next;
-        this.#placed += this.#weightOf(number);
+        this.#placedCompleted += this.#weightOf(bit);
         this.#list.lift(call);
         this.#node = this.#list.first();
         return;
       }
-      this.#reached.unmark(number);
+      this.#reached.unmark(bit);
     }
     this.#node = this.#list.after(this.#node);
   }
 
   /** Takes back the last placed call. */
   #goBack(): void {
-    this.#order.keepIfLongest(this.#placed);
+    this.#order.keepIfLongest(this.#placedCompleted);
     const last = this.#order.pop();
-    const number = this.#numbers[last.call];
+    const bit = this.#bitOfCall[last.call];
     this.#state = last.state;
-    this.#placed -= this.#weightOf(number);
-    this.#reached.unmark(number);
+    this.#placedCompleted -= this.#weightOf(bit);
+    this.#reached.unmark(bit);
     this.#node = this.#list.after(this.#list.unlift(last.call));
   }
 
   /** 1 for a completed call and 0 for a crashed one, which the order does not need. */
-  #weightOf(number: number): number {
-    return number < this.#completed ? 1 : 0;
+  #weightOf(bit: number): number {
+    return bit < this.#completed ? 1 : 0;
   }
 }

@@ -14,17 +14,16 @@ import type { Decision } from './monitor.ts';
 import { searchTaken, type CertainlyTaken } from './taken.ts';
 
 /**
- * Which elements block which. An element X that was inserted before a call began blocks the call from returning Y if
- * `low` of Y is less than `high` of X.
+ * Which elements must leave before which. An element X that was inserted before a call began *blocks* the call from
+ * returning Y if `low[Y] < high[X]`. Stacks derive these numbers from the times of inserts, and priority queues from
+ * the priorities.
  */
 export interface Blocking {
   readonly low: Int32Array;
   readonly high: Int32Array;
 }
 
-/**
- * The `low` of a call that found the object empty. It is less than every `high`, so every element blocks such a call.
- */
+/** The `low` of a call that found the object empty. It is less than every `high`, so every element blocks the call. */
 const LOWEST = 0;
 
 /** Decides a stack or a priority queue whose linearizability depends on the crashed removes. */
@@ -34,8 +33,8 @@ export function takeByDeadline(
   blockingOf: (contents: Contents, windows: Windows) => Blocking,
 ): Decision {
   const deadlines = new Deadlines(contents, blockingOf);
-  const tooMany = deadlines.contradiction();
-  if (tooMany !== undefined) return { core: tooMany };
+  const contradiction = deadlines.findContradiction();
+  if (contradiction !== undefined) return { core: contradiction };
   return searchTaken(contents, deadlines.certainlyTaken(), contradicts);
 }
 
@@ -63,9 +62,8 @@ function listObservers({ elements, sightings }: Contents, windows: Windows, { lo
     const element = sightings.element[sighting];
     const observer = elements.length + sighting;
     const first = sightings.first[sighting];
-    const inserted = elements.insertFirst[element];
     observers.low[observer] = element === ABSENT ? LOWEST : low[element];
-    observers.first[observer] = element === ABSENT ? first : Math.max(first, inserted);
+    observers.first[observer] = element === ABSENT ? first : Math.max(first, elements.insertFirst[element]);
   }
   return observers;
 }
@@ -73,11 +71,11 @@ function listObservers({ elements, sightings }: Contents, windows: Windows, { lo
 /** Among the calls added so far that begin after a moment, finds the first to return. A Fenwick tree of minima. */
 class EarliestReturn {
   readonly #last: Int32Array;
-  readonly #best: Int32Array;
+  readonly #earliest: Int32Array;
 
   constructor(last: Int32Array, end: number) {
     this.#last = last;
-    this.#best = new Int32Array(end + 2).fill(ABSENT);
+    this.#earliest = new Int32Array(end + 2).fill(ABSENT);
   }
 
   #returnsEarlier(observer: number, other: number): boolean {
@@ -86,18 +84,18 @@ class EarliestReturn {
 
   add(observer: number, first: number): void {
     // The tree is indexed by reversed moments, so that a prefix of it stands for all later moments.
-    for (let node = this.#best.length - 1 - first; node < this.#best.length; node += node & -node) {
-      if (this.#returnsEarlier(observer, this.#best[node])) this.#best[node] = observer;
+    for (let node = this.#earliest.length - 1 - first; node < this.#earliest.length; node += node & -node) {
+      if (this.#returnsEarlier(observer, this.#earliest[node])) this.#earliest[node] = observer;
     }
   }
 
   after(moment: number): number {
-    let best = ABSENT;
-    for (let node = this.#best.length - 2 - moment; node > 0; node -= node & -node) {
-      const observer = this.#best[node];
-      if (observer !== ABSENT && this.#returnsEarlier(observer, best)) best = observer;
+    let earliest = ABSENT;
+    for (let node = this.#earliest.length - 2 - moment; node > 0; node -= node & -node) {
+      const observer = this.#earliest[node];
+      if (observer !== ABSENT && this.#returnsEarlier(observer, earliest)) earliest = observer;
     }
-    return best;
+    return earliest;
   }
 }
 
@@ -140,6 +138,7 @@ class Deadlines {
       for (; added < byLow.length; added++) {
         const observer = byLow[added];
         if (low[observer] >= high[element]) break;
+        // An element without a completed remove has `last` at the end, and sets no deadline.
         if (last[observer] < end) earliest.add(observer, first[observer]);
       }
       if (elements.remove[element] === ABSENT) found[element] = earliest.after(insertLast[element]);
@@ -148,12 +147,14 @@ class Deadlines {
   }
 
   /** Finds a moment by which more elements must have left than crashed removes had begun. */
-  contradiction(): Contradiction | undefined {
+  findContradiction(): Contradiction | undefined {
     const { crashedRemoves } = this.#contents;
     for (let place = 0; place < this.#due.length; place++) {
       const observer = this.#deadlineCall[this.#due[place]];
-      if (place === crashedRemoves.length || crashedRemoves.first[place] > this.#observers.last[observer])
-        return this.#tooFewRemovesAt(place);
+      // The nth deadline needs an nth crashed remove that has begun by then.
+      const hasRemove =
+        place < crashedRemoves.length && crashedRemoves.first[place] <= this.#observers.last[observer];
+      if (!hasRemove) return this.#tooFewRemovesAt(place);
     }
     return undefined;
   }
@@ -172,16 +173,16 @@ class Deadlines {
   #involvedIn(due: Int32Array): Pick<Contradiction, 'elements' | 'sightings'> {
     const { elements, sightings } = this.#contents;
     const observers = Array.from(due, (element) => this.#deadlineCall[element]);
-    const seen = observers
+    const observingSightings = observers
       .filter((observer) => observer >= elements.length)
       .map((observer) => observer - elements.length);
     const returnedElements = [
       ...observers.filter((observer) => observer < elements.length),
-      ...seen
+      ...observingSightings
         .filter((sighting) => !isEmptySighting(sightings, sighting))
         .map((sighting) => sightings.element[sighting]),
     ];
-    return { elements: [...due, ...returnedElements], sightings: seen };
+    return { elements: [...due, ...returnedElements], sightings: observingSightings };
   }
 
   /** The elements with a deadline, the calls that set it, and the last crashed remove that can have taken each. */

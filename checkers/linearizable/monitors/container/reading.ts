@@ -28,13 +28,13 @@ const REMOVE = 2;
 const PEEK = 3;
 
 /**
- * The states of a value in `valueStates`. It is UNKNOWN at first, and SEEN if a call returned it. Once its insert is
- * known, the state is FIRST_ELEMENT plus the element's number if a call returned it, and otherwise UNSEEN_ELEMENT.
+ * The states of a value in `valueStates`. The first pass marks it RETURNED if a call returned it. When the second pass
+ * meets its insert, a returned value gets FIRST_ELEMENT plus the element's number, and any other ONLY_INSERTED.
  */
 const UNKNOWN = 0;
-const SEEN = 1;
+const RETURNED = 1;
 const FIRST_ELEMENT = 2;
-const UNSEEN_ELEMENT = -1;
+const ONLY_INSERTED = -1;
 
 /**
  * What is known about each value, by its id. The array is reused: all parts of a history share one large table of
@@ -113,7 +113,7 @@ class ContentsReader {
         if (role === REMOVE) this.#crashedRemoveCount++;
       } else {
         if (role === PEEK || result[call] === NIL) this.#sightingCount++;
-        valueStates[result[call]] = SEEN;
+        valueStates[result[call]] = RETURNED;
       }
     }
     return undefined;
@@ -126,7 +126,7 @@ class ContentsReader {
     let count = this.#initialValues.length;
     for (let call = 0; call < this.#calls.length; call++) {
       if (this.#roles[f[call]] !== INSERT) continue;
-      const isNeeded = returned[call] !== NEVER || valueStates[argument[call]] > UNKNOWN;
+      const isNeeded = returned[call] !== NEVER || valueStates[argument[call]] === RETURNED;
       if (isNeeded) inserts[count++] = call;
     }
     const elements = newElements(count);
@@ -134,11 +134,11 @@ class ContentsReader {
       const call = inserts[element];
       const value = call === ABSENT ? this.#initialValues[element] : argument[call];
       if (value === NIL) return inapplicable('nil is not a valid element');
-      const known = valueStates[value];
-      if (known !== UNKNOWN && known !== SEEN) {
+      const valueState = valueStates[value];
+      if (valueState !== UNKNOWN && valueState !== RETURNED) {
         return inapplicable(`${show(this.#calls.values.at(value))} is inserted twice`);
       }
-      valueStates[value] = known === SEEN ? FIRST_ELEMENT + element : UNSEEN_ELEMENT;
+      valueStates[value] = valueState === RETURNED ? FIRST_ELEMENT + element : ONLY_INSERTED;
       this.#insert(elements, element, value, call);
     }
     return elements;
@@ -147,6 +147,7 @@ class ContentsReader {
   #insert(elements: Elements, element: number, value: number, call: number): void {
     elements.value[element] = value;
     elements.insert[element] = call;
+    // The first moments are reserved for the initial elements, one each.
     elements.insertFirst[element] = call === ABSENT ? element : this.#moments.first[call];
     elements.insertLast[element] = call === ABSENT ? element : this.#moments.last[call];
     elements.removeFirst[element] = this.#moments.end;
@@ -178,9 +179,10 @@ class ContentsReader {
       const role = this.#roles[f[call]];
       if (role === INSERT || returned[call] === NEVER) continue;
       const value = result[call];
-      const element = value === NIL ? ABSENT : valueStates[value] - FIRST_ELEMENT;
-      if (value !== NIL && element < 0) return neverInserted(this.#calls, call);
-      if (role === PEEK || value === NIL) {
+      const foundEmpty = value === NIL;
+      if (!foundEmpty && valueStates[value] < FIRST_ELEMENT) return neverInserted(this.#calls, call);
+      const element = foundEmpty ? ABSENT : valueStates[value] - FIRST_ELEMENT;
+      if (role === PEEK || foundEmpty) {
         sightings.call[sighting] = call;
         sightings.element[sighting] = element;
         sightings.first[sighting] = first[call];
@@ -191,20 +193,20 @@ class ContentsReader {
       elements.remove[element] = call;
       elements.removeFirst[element] = first[call];
       elements.removeLast[element] = last[call];
-      if (last[call] < elements.insertFirst[element]) {
+      if (last[call] < elements.insertFirst[element])
         return returnedBeforeInsert(this.#calls, elements, element, call);
-      }
     }
     return undefined;
   }
 }
 
-function resultOf({ values, columns }: Calls, call: number): string {
+function showResult({ values, columns }: Calls, call: number): string {
   return show(values.at(columns.result[call]));
 }
 
 function neverInserted(calls: Calls, call: number): MonitorVerdict {
-  return invalid([call], `${calls.nameOf(call)} returned ${resultOf(calls, call)}, which was never inserted`);
+  const result = showResult(calls, call);
+  return invalid([call], `${calls.nameOf(call)} returned ${result}, which was never inserted`);
 }
 
 function removedTwice(
@@ -214,7 +216,7 @@ function removedTwice(
   call: number,
 ): MonitorVerdict {
   const conflict = [insert[element], remove[element], call];
-  return invalid(conflict, `${resultOf(calls, call)} was inserted once and removed twice`);
+  return invalid(conflict, `${showResult(calls, call)} was inserted once and removed twice`);
 }
 
 function returnedBeforeInsert(
@@ -223,7 +225,7 @@ function returnedBeforeInsert(
   element: number,
   call: number,
 ): MonitorVerdict {
-  const reason = `${calls.nameOf(call)} returned ${resultOf(calls, call)} before it was inserted`;
+  const reason = `${calls.nameOf(call)} returned ${showResult(calls, call)} before it was inserted`;
   return invalid([insert[element], call], reason);
 }
 
@@ -238,10 +240,8 @@ function findImpossiblePeek({ calls, elements, sightings }: Contents): MonitorVe
     }
     if (sightings.first[sighting] > elements.removeLast[element]) {
       const conflict = [elements.insert[element], elements.remove[element], call];
-      return invalid(
-        conflict,
-        `${calls.nameOf(call)} returned ${resultOf(calls, call)} after it was removed`,
-      );
+      const reason = `${calls.nameOf(call)} returned ${showResult(calls, call)} after it was removed`;
+      return invalid(conflict, reason);
     }
   }
   return undefined;

@@ -30,7 +30,7 @@ const WORK_PER_CHECK = 100;
 export function searchTaken(contents: Contents, known: CertainlyTaken, contradicts: Contradicts): Decision {
   const search = new AssignmentSearch(contents, known.limits, contradicts);
   const linearizable = search.run();
-  if (linearizable !== undefined) return { linearizable: linearizable };
+  if (linearizable !== undefined) return { linearizable };
   if (search.isExhausted)
     return {
       undecided: 'the verdict depends on which elements were taken by removals with unknown outcomes',
@@ -77,7 +77,7 @@ class AssignmentSearch {
   /** For each element that must be taken, the latest crashed remove that may take it. */
   readonly #limits: Map<number, number>;
   /** For each element a moment before which it is not taken, because an earlier branch tried that. */
-  readonly #notTakenBefore = new Map<number, number>();
+  #notTakenBefore = new Map<number, number>();
   #work = 0;
 
   constructor(contents: Contents, limits: ReadonlyMap<number, number>, contradicts: Contradicts) {
@@ -99,8 +99,8 @@ class AssignmentSearch {
     const taken = this.#assign();
     if (taken === undefined || this.isExhausted) return undefined;
     const contents = withTaken(this.#contents, taken);
-    const contradiction = this.#contradictionIn(contents, taken);
-    return contradiction === undefined ? contents : this.#resolve(contradiction, taken);
+    const contradiction = this.#findContradiction(contents, taken);
+    return contradiction === undefined ? contents : this.#branchOver(contradiction, taken);
   }
 
   /** Assigns the elements with the lowest limits to the earliest removes; undefined if the removes do not suffice. */
@@ -110,7 +110,8 @@ class AssignmentSearch {
     return new Map(byLimit.map(([element], crashedRemove) => [element, crashedRemove]));
   }
 
-  #contradictionIn(
+  /** Tries the remembered contradictions first. A new one is minimized and added to them. */
+  #findContradiction(
     contents: Contents,
     taken: ReadonlyMap<number, number>,
   ): RememberedContradiction | undefined {
@@ -131,8 +132,11 @@ class AssignmentSearch {
     return contradiction;
   }
 
-  /** Branches over the elements of a contradiction: one of them was taken, or taken earlier. */
-  #resolve({ elements }: RememberedContradiction, taken: ReadonlyMap<number, number>): Contents | undefined {
+  /** One of the elements of a contradiction was taken, or taken earlier. */
+  #branchOver(
+    { elements }: RememberedContradiction,
+    taken: ReadonlyMap<number, number>,
+  ): Contents | undefined {
     const { crashedRemoves, end } = this.#contents;
     const savedBounds = new Map(this.#notTakenBefore);
     for (const element of elements) {
@@ -141,17 +145,18 @@ class AssignmentSearch {
       const crashedRemove = taken.get(element);
       const moment = crashedRemove === undefined ? end : crashedRemoves.first[crashedRemove];
       const limit = crashedRemoves.first.findLastIndex((first) => first < moment);
-      if (limit === -1 || crashedRemoves.first[limit] < (this.#notTakenBefore.get(element) ?? 0)) continue;
-      const linearizable = this.#withLimit(element, limit);
+      if (limit === -1) continue;
+      const wasTried = crashedRemoves.first[limit] < (this.#notTakenBefore.get(element) ?? 0);
+      if (wasTried) continue;
+      const linearizable = this.#runWithLimit(element, limit);
       if (linearizable !== undefined || this.isExhausted) return linearizable;
       this.#notTakenBefore.set(element, moment);
     }
-    this.#notTakenBefore.clear();
-    for (const [element, moment] of savedBounds) this.#notTakenBefore.set(element, moment);
+    this.#notTakenBefore = savedBounds;
     return undefined;
   }
 
-  #withLimit(element: number, limit: number): Contents | undefined {
+  #runWithLimit(element: number, limit: number): Contents | undefined {
     const before = this.#limits.get(element);
     this.#limits.set(element, limit);
     const linearizable = this.run();

@@ -3,14 +3,21 @@
  * appends that were read, and the length of every other read tells how many appends precede it. The monitor needs
  * each element that was read to be appended by a single call.
  *
- * Completed appends that no read shows come last. Crashed ones are left out.
- *
- * The ranks (ranks.ts) interleave both: a read of n elements has the rank 2n + 1, and the append of the nth element 2n.
+ * So each call has a rank (ranks.ts), with the length of the list as its level. Completed appends that no read shows
+ * come last. Crashed ones are left out.
  */
 import { equal, type Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../../calls.ts';
-import { findInversion, orderByRank, type Ranks, UNRANKED } from './ranks.ts';
+import {
+  findInversion,
+  isReadRank,
+  levelOfRank,
+  orderByRank,
+  readRank,
+  UNRANKED,
+  updateRank,
+} from './ranks.ts';
 import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { SmallNumbers } from '../register/numbers.ts';
 
@@ -86,7 +93,7 @@ class ListCheck {
     if (firstDifference(this.#initial, longest.list) !== undefined) return wrongStart(longest.call);
     const compared = new Set<List>([longest.list]);
     for (const { call, list } of this.#reads) {
-      this.#rank[call] = 2 * list.length + 1;
+      this.#rank[call] = readRank(list.length);
       if (list.length < this.#initial.length) return wrongStart(call);
       // Equal values are the same object, so this skips repeated results.
       if (compared.has(list)) continue;
@@ -118,13 +125,11 @@ class ListCheck {
         const element = numbers.of(columns.argument[append]);
         if (appendOf[element] !== NONE) repeated[element] = 1;
         appendOf[element] = append;
-        this.#rank[append] = columns.returned[append] === NEVER ? UNRANKED : 2 * list.length + 2;
+        // An append comes last, unless `#rankAppends` finds its element in the longest read.
+        if (columns.returned[append] !== NEVER) this.#rank[append] = updateRank(list.length + 1);
       }
-      return this.#rankAppends(
-        list.map((item) => numbers.ofValue(item)),
-        appendOf,
-        repeated,
-      );
+      const elements = list.map((item) => numbers.ofValue(item));
+      return this.#rankAppends(elements, appendOf, repeated);
     } finally {
       numbers.release();
     }
@@ -153,17 +158,14 @@ class ListCheck {
       if (placed.has(append)) return invalid([append, call], `${item} was read twice, but appended once`);
       this.#appendAt.push(append);
       placed.add(append);
-      this.#rank[append] = 2 * place + 2;
+      this.#rank[append] = updateRank(place + 1);
     }
     return undefined;
   }
 
   #decide(): MonitorVerdict {
-    const ranks: Ranks = {
-      calls: this.#calls,
-      rank: this.#rank,
-      rankCount: 2 * this.#longest.list.length + 3,
-    };
+    const rankCount = updateRank(this.#longest.list.length + 1) + 1;
+    const ranks = { calls: this.#calls, rank: this.#rank, rankCount };
     const inversion = findInversion(ranks);
     return inversion === undefined
       ? { valid: true, order: () => orderByRank(ranks) }
@@ -172,22 +174,21 @@ class ListCheck {
 
   /** `early` returned before `late` was invoked, but the reads put it after `late`. */
   #explain(early: number, late: number): MonitorVerdict {
-    const element = show(this.#element(early));
-    if (this.#isRead(early)) {
-      if (this.#isRead(late)) {
-        const lost = this.#appendAt[this.#lengthRead(late)];
-        return invalid(
-          [early, late, lost],
-          `the read is missing ${show(this.#element(lost))}, which an earlier read returned`,
-        );
-      }
-      return invalid([early, late], `${show(this.#element(late))} was read before its append began`);
+    const isEarlyRead = isReadRank(this.#rank[early]);
+    const isLateRead = isReadRank(this.#rank[late]);
+    if (isEarlyRead && isLateRead) {
+      const lost = this.#appendAt[levelOfRank(this.#rank[late])];
+      const reason = `the read is missing ${show(this.#element(lost))}, which an earlier read returned`;
+      return invalid([early, late, lost], reason);
     }
-    if (this.#isRead(late))
+    if (isEarlyRead)
+      return invalid([early, late], `${show(this.#element(late))} was read before its append began`);
+    const element = show(this.#element(early));
+    if (isLateRead)
       return invalid([early, late], `the read is missing ${element}, which was appended before it began`);
     // The shortest read that proves the order: it shows `early` after `late`, or shows `late` without `early`.
-    const lengthWithLate = this.#rank[late] / 2;
-    const lengthWithBoth = this.#rank[early] / 2;
+    const lengthWithLate = levelOfRank(this.#rank[late]);
+    const lengthWithBoth = levelOfRank(this.#rank[early]);
     const lengthNeeded = lengthWithBoth <= this.#longest.list.length ? lengthWithBoth : lengthWithLate;
     const witnesses = this.#reads.filter(({ list }) => list.length >= lengthNeeded);
     const shortest = witnesses.reduce((a, b) => (b.list.length < a.list.length ? b : a), this.#longest);
@@ -195,14 +196,6 @@ class ListCheck {
       [early, late, shortest.call],
       `${show(this.#element(late))} was read without ${element} before it, although that element was appended first`,
     );
-  }
-
-  #isRead(call: number): boolean {
-    return this.#rank[call] % 2 === 1;
-  }
-
-  #lengthRead(read: number): number {
-    return (this.#rank[read] - 1) / 2;
   }
 
   #element(append: number): Json {

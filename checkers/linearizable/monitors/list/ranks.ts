@@ -16,6 +16,12 @@ import { orderBy } from '../order.ts';
 /** Rank of a call that is left out. */
 export const UNRANKED = -1;
 
+// An object that only grows passes through levels. The updates that lead to a level come just before its reads.
+export const updateRank = (level: number): number => 2 * level;
+export const readRank = (level: number): number => 2 * level + 1;
+export const isReadRank = (rank: number): boolean => rank % 2 === 1;
+export const levelOfRank = (rank: number): number => rank >> 1;
+
 export interface Ranks {
   readonly calls: Calls;
   /** The rank of each call, or UNRANKED. For a floating call the minimum rank. */

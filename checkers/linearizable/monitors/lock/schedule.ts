@@ -130,19 +130,16 @@ export function explainStuck(
   stuck: number,
 ): MonitorVerdict {
   const isAcquire = acquires[stuck] === 1;
-  const count = isAcquire ? total - held + 1 : held + 1;
+  const conflictSize = isAcquire ? total - held + 1 : held + 1;
   const paired = markPairedCalls(calls, acquires, calls.columns.returned[stuck]);
   const conflict = [stuck];
-  const takeFrom = (isPaired: boolean): void => {
-    for (let at = done.length - 1; at >= 0 && conflict.length < count; at--) {
-      const call = done[at];
-      const isCandidate =
-        acquires[call] === acquires[stuck] && (paired[call] === 1) === isPaired && !calls.hasCrashed(call);
-      if (isCandidate) conflict.push(call);
-    }
-  };
-  takeFrom(false);
-  takeFrom(true);
+  const sameKind = done.filter((call) => acquires[call] === acquires[stuck] && !calls.hasCrashed(call));
+  // The last of this list are the most helpful: the unpaired calls, and among them the latest.
+  const candidates = [
+    ...sameKind.filter((call) => paired[call] === 1),
+    ...sameKind.filter((call) => paired[call] === 0),
+  ];
+  for (const call of candidates.reverse()) if (conflict.length < conflictSize) conflict.push(call);
   return invalid(conflict, describeStuck(isAcquire, held, total));
 }
 

@@ -33,7 +33,7 @@ export interface ListTouches {
   readonly touches: readonly Touch[];
 }
 
-/** Thrown to end the check early with a verdict. */
+/** Ends the check from within its nested loops. monitor.ts catches it and returns the verdict. */
 export class EarlyVerdict extends Error {
   readonly verdict: MonitorVerdict;
 
@@ -41,6 +41,10 @@ export class EarlyVerdict extends Error {
     super('the verdict is known');
     this.verdict = verdict;
   }
+}
+
+function contradiction(calls: number[], reason: string): EarlyVerdict {
+  return new EarlyVerdict(invalid(calls, reason));
 }
 
 /** The steps of one transaction on one list. */
@@ -86,10 +90,9 @@ function touchesOfList(accesses: readonly ListAccess[], initial: readonly Json[]
   const places = new Map<string, number>();
   longest.items.forEach((item, place) => {
     const name = canonical(item);
-    if (places.has(name))
-      throw new EarlyVerdict(invalid([longest.call], `${show(item)} was read twice in one list`));
+    if (places.has(name)) throw contradiction([longest.call], `${show(item)} was read twice in one list`);
     if (place >= initial.length && !appended.has(name))
-      throw new EarlyVerdict(invalid([longest.call], `${show(item)} was read, but nothing appended it`));
+      throw contradiction([longest.call], `${show(item)} was read, but nothing appended it`);
     places.set(name, place);
   });
   return { longest, touches: accesses.map((access) => touchOf(access, longest, places)) };
@@ -103,20 +106,13 @@ function findLongestRead(accesses: readonly ListAccess[], initial: readonly Json
   }
   const isPrefixOfLongest = (items: readonly Json[]): boolean =>
     items.every((item, place) => equal(item, longest.items[place] ?? null));
-  if (!isPrefixOfLongest(initial))
-    throw new EarlyVerdict(
-      invalid([longest.call], 'a read does not begin with the initial contents of the list'),
-    );
+  const wrongStart = 'a read does not begin with the initial contents of the list';
+  const divergence = 'two reads of one list conflict: neither is a prefix of the other';
+  if (!isPrefixOfLongest(initial)) throw contradiction([longest.call], wrongStart);
   for (const { call, reads } of accesses) {
     for (const { items } of reads) {
-      if (items.length < initial.length)
-        throw new EarlyVerdict(
-          invalid([call], 'a read does not begin with the initial contents of the list'),
-        );
-      if (!isPrefixOfLongest(items))
-        throw new EarlyVerdict(
-          invalid([call, longest.call], 'two reads of one list conflict: neither is a prefix of the other'),
-        );
+      if (items.length < initial.length) throw contradiction([call], wrongStart);
+      if (!isPrefixOfLongest(items)) throw contradiction([call, longest.call], divergence);
     }
   }
   return longest;
@@ -151,15 +147,13 @@ function touchOf(
   const base = bases.at(0);
   const observed = positions.some((place) => place !== undefined);
   if (base === undefined) return { call, elements, base, observed };
+  const conflict = [call, longest.call];
   if (base < 0 || bases.some((other) => other !== base))
-    throw new EarlyVerdict(
-      invalid([call, longest.call], 'a transaction does not see its own earlier appends to the list'),
-    );
+    throw contradiction(conflict, 'a transaction does not see its own earlier appends to the list');
   elements.forEach((element, index) => {
+    // No read shows the element, although the longest one reaches the place where it must be.
     if (positions[index] === undefined && base + index < longest.items.length)
-      throw new EarlyVerdict(
-        invalid([call, longest.call], `${show(element)} is not where its transaction appended it`),
-      );
+      throw contradiction(conflict, `${show(element)} is not where its transaction appended it`);
   });
   return { call, elements, base, observed };
 }

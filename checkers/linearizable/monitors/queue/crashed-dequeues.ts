@@ -2,8 +2,8 @@
  * Decides which elements the crashed dequeues of a queue took. A crashed dequeue that began early enough may have taken
  * any "leftover" element, which is one without a completed dequeue.
  *
- * A leftover element must be gone by headLast(b) if it was inserted before an element b that reached the head. It must
- * also be gone by a later moment at which a call found the queue empty. In both cases everything inserted before it
+ * A leftover element must be gone by the time that an element inserted after it has reached the head (`headLast`), and
+ * by any later moment at which a call found the queue empty. In both cases everything inserted before it
  * must be gone as well. So the elements that must be gone by a moment are a prefix of the leftover elements, sorted by
  * insertLast. By Hall's theorem it suffices to count: at each moment, the prefix must not be longer than the number of
  * crashed dequeues that have begun. Then the i-th element goes to the i-th dequeue.
@@ -25,10 +25,9 @@ import { HeadIntervals } from './head-intervals.ts';
 
 /** Decides the crashed dequeues, given that the elements with completed dequeues do not contradict each other. */
 export function decideCrashedRemoves(contents: Contents, contradicts: Contradicts): Decision {
-  const counts = new LeftoverCounts(contents);
-  const core = counts.contradiction();
-  if (core !== undefined) return { core };
-  const known = counts.certainlyTaken();
+  const counted = new LeftoverCounts(contents).count();
+  if ('core' in counted) return counted;
+  const { known } = counted;
   if (hasPeekAtLeftover(contents)) return searchTaken(contents, known, contradicts);
   const inOrder = Array.from(
     known.limits.keys(),
@@ -69,7 +68,6 @@ class LeftoverCounts {
   /** For each moment, how many leftover elements were certainly inserted, and how many crashed dequeues had begun. */
   readonly #leftoversBy: Int32Array;
   readonly #begunBy: Int32Array;
-  readonly #requirements: Requirement[] = [];
 
   constructor(contents: Contents) {
     const { elements, crashedRemoves, end } = contents;
@@ -97,12 +95,18 @@ class LeftoverCounts {
     return moment === 0 ? 0 : this.#leftoversBy[moment - 1];
   }
 
-  contradiction(): Contradiction | undefined {
-    return this.#findOvertaking() ?? this.#findWrongEmptiness();
+  /** A contradiction if the crashed dequeues are too few. Otherwise the elements that they certainly took. */
+  count(): { readonly core: Contradiction } | { readonly known: CertainlyTaken } {
+    const byHeads = this.#listHeadRequirements();
+    if (!Array.isArray(byHeads)) return { core: byHeads };
+    const byEmptiness = this.#listEmptinessRequirements();
+    if (!Array.isArray(byEmptiness)) return { core: byEmptiness };
+    return { known: this.#findCertainlyTaken([...byHeads, ...byEmptiness]) };
   }
 
-  /** An element reached the head although the crashed dequeues cannot have taken all elements inserted before it. */
-  #findOvertaking(): Contradiction | undefined {
+  /** An element at the head requires that all elements inserted before it are gone. A contradiction if they are not. */
+  #listHeadRequirements(): Requirement[] | Contradiction {
+    const requirements: Requirement[] = [];
     const { elements, end } = this.#contents;
     const latest = this.#lastInsertedByHeadLast();
     // Of the elements that have reached the head by this moment, the one that was inserted last.
@@ -112,12 +116,12 @@ class LeftoverCounts {
       if (lastInserted === ABSENT) continue;
       const begun = this.#begunBy[moment];
       const mustBeGone = this.#leftoversBefore(elements.insertFirst[lastInserted]);
-      if (mustBeGone <= (this.#requirements.at(-1)?.gone ?? 0)) continue;
+      if (mustBeGone <= (requirements.at(-1)?.gone ?? 0)) continue;
       const proof = [lastInserted, ...this.#heads.narrowedBy(lastInserted)];
       if (mustBeGone > begun) return this.#tooManyLeftovers(begun, proof, []);
-      this.#requirements.push({ gone: mustBeGone, begun, elements: proof, sightings: [] });
+      requirements.push({ gone: mustBeGone, begun, elements: proof, sightings: [] });
     }
-    return undefined;
+    return requirements;
   }
 
   /** At index m: of the elements with headLast m, the one inserted last. */
@@ -137,8 +141,9 @@ class LeftoverCounts {
     return element !== ABSENT && (other === ABSENT || insertFirst[element] > insertFirst[other]);
   }
 
-  /** A call found the queue empty, although at each of its moments some element was certainly there. */
-  #findWrongEmptiness(): Contradiction | undefined {
+  /** A call that found the queue empty requires a moment at which it can have been. A contradiction if it has none. */
+  #listEmptinessRequirements(): Requirement[] | Contradiction {
+    const requirements: Requirement[] = [];
     const { sightings, end } = this.#contents;
     const nextEmptyMoment = new Int32Array(end + 1).fill(end);
     for (let moment = end - 1; moment >= 0; moment--) {
@@ -149,22 +154,17 @@ class LeftoverCounts {
       const moment = nextEmptyMoment[sightings.first[sighting]];
       if (moment > sightings.last[sighting]) return this.#explainNotEmpty(sighting);
       const begun = this.#begunBy[sightings.last[sighting]];
-      this.#requirements.push({
-        gone: this.#leftoversBefore(moment),
-        begun,
-        elements: [],
-        sightings: [sighting],
-      });
+      requirements.push({ gone: this.#leftoversBefore(moment), begun, elements: [], sightings: [sighting] });
     }
-    return undefined;
+    return requirements;
   }
 
   #canBeEmpty(moment: number): boolean {
-    return (
-      this.#coverage.endAt(moment - 1) <= moment && this.#leftoversBefore(moment) <= this.#begunBy[moment]
-    );
+    const isCovered = this.#coverage.endAt(moment - 1) > moment;
+    return !isCovered && this.#leftoversBefore(moment) <= this.#begunBy[moment];
   }
 
+  /** Cites the dequeued elements that cover moments of the call. At its other moments, leftovers were in the queue. */
   #explainNotEmpty(sighting: number): Contradiction {
     const { sightings } = this.#contents;
     const last = sightings.last[sighting];
@@ -199,10 +199,10 @@ class LeftoverCounts {
   }
 
   /** The elements that must be gone, in order, each with the latest crashed dequeue that can have taken it. */
-  certainlyTaken(): CertainlyTaken {
+  #findCertainlyTaken(requirements: Requirement[]): CertainlyTaken {
     const limits = new Map<number, number>();
     const proofs: Requirement[] = [];
-    for (const requirement of this.#requirements.sort((a, b) => a.begun - b.begun)) {
+    for (const requirement of requirements.sort((a, b) => a.begun - b.begun)) {
       if (requirement.gone <= limits.size) continue;
       proofs.push(requirement);
       for (const element of this.#leftovers.subarray(limits.size, requirement.gone))

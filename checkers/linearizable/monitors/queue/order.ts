@@ -1,7 +1,8 @@
 /**
- * Constructs a linearization of a queue's calls. First it sorts the elements topologically by the constraints of
- * monitor.ts. Then it sets their times: each element arrives and leaves as early as its predecessors allow. A dequeue
- * that found the queue empty is treated as an element that arrives and leaves at once.
+ * Constructs a linearization of a queue's calls. First it sorts the elements topologically: A precedes B if A was
+ * inserted before B can have been (`insertLast` < `insertFirst`), or was at the head before B can have left
+ * (`headLast` < `removeFirst`). Then each element arrives and leaves as early as its predecessors allow. A dequeue that
+ * found the queue empty is treated as an element that arrives and leaves at once.
  */
 import { ABSENT } from '../../calls.ts';
 import { isEmptySighting, SightingsByElement, windowsOf, type Contents } from '../container/contents.ts';
@@ -18,7 +19,7 @@ interface Items {
   readonly removeFirst: Int32Array;
   readonly headLast: Int32Array;
   /** The sighting that each item after the elements stands for. */
-  readonly empty: readonly number[];
+  readonly emptySightings: readonly number[];
 }
 
 /** The calls in an order that a queue allows. */
@@ -33,25 +34,25 @@ function itemsOf(contents: Contents): Items {
   // The constructor narrows the windows in place.
   new HeadIntervals(contents, windows);
   const coverage = new Coverage(windows, end, () => true);
-  const empty: number[] = [];
+  const emptySightings: number[] = [];
   for (let sighting = 0; sighting < sightings.length; sighting++) {
-    if (isEmptySighting(sightings, sighting)) empty.push(sighting);
+    if (isEmptySighting(sightings, sighting)) emptySightings.push(sighting);
   }
-  const moments = empty.map((sighting) => coverage.uncoveredFrom(sightings.first[sighting]));
+  const moments = emptySightings.map((sighting) => coverage.uncoveredFrom(sightings.first[sighting]));
   const withEmpty = (column: Int32Array): Int32Array => {
-    const all = new Int32Array(column.length + moments.length);
-    all.set(column);
-    all.set(moments, column.length);
-    return all;
+    const extended = new Int32Array(column.length + moments.length);
+    extended.set(column);
+    extended.set(moments, column.length);
+    return extended;
   };
   return {
-    length: elements.length + empty.length,
+    length: elements.length + emptySightings.length,
     end,
     insertFirst: withEmpty(elements.insertFirst),
     insertLast: withEmpty(windows.insertLast),
     removeFirst: withEmpty(windows.removeFirst),
     headLast: withEmpty(windows.headLast),
-    empty,
+    emptySightings,
   };
 }
 
@@ -120,7 +121,6 @@ class ItemSorter {
     this.#previous[after] = before;
   }
 
-  /** Clears the items whose insert no remaining item's insert must precede. */
   #clearInserts(): void {
     const { insertFirst, insertLast, length } = this.#items;
     while (this.#isPlaced[this.#byInsertLast[this.#firstUnplaced]] === 1) this.#firstUnplaced++;
@@ -158,7 +158,7 @@ class ItemSorter {
 }
 
 /** Calls with their moments, and the places of their elements in the order. */
-class Sequence {
+class TimedCalls {
   readonly calls: number[] = [];
   readonly moments: number[] = [];
   readonly places: number[] = [];
@@ -172,8 +172,8 @@ class Sequence {
 
 function callsInOrder(contents: Contents, items: Items, order: Int32Array): number[] {
   const { elements, sightings } = contents;
-  const arrivals = new Sequence();
-  const departures = new Sequence();
+  const arrivals = new TimedCalls();
+  const departures = new TimedCalls();
   const peeks = new SightingsByElement(contents);
   let arrivalMoment = 0;
   let departureMoment = 0;
@@ -182,7 +182,7 @@ function callsInOrder(contents: Contents, items: Items, order: Int32Array): numb
     arrivalMoment = Math.max(arrivalMoment, items.insertFirst[item]);
     departureMoment = Math.max(departureMoment, arrivalMoment);
     if (item >= elements.length) {
-      arrivals.add(sightings.call[items.empty[item - elements.length]], arrivalMoment, place);
+      arrivals.add(sightings.call[items.emptySightings[item - elements.length]], arrivalMoment, place);
       departureMoment = Math.max(departureMoment, items.removeFirst[item]);
       continue;
     }
@@ -197,14 +197,16 @@ function callsInOrder(contents: Contents, items: Items, order: Int32Array): numb
 }
 
 /** Merges both sequences by moment. Within one moment elements leave as soon as they have arrived. */
-function mergeByMoment(arrivals: Sequence, departures: Sequence): number[] {
+function mergeByMoment(arrivals: TimedCalls, departures: TimedCalls): number[] {
   const calls: number[] = [];
   let arrived = 0;
   let departed = 0;
   while (arrived < arrivals.calls.length || departed < departures.calls.length) {
+    // Each item has one arrival, so the items at places below `arrived` have arrived.
     const canDepart = departed < departures.calls.length && departures.places[departed] < arrived;
     const departs = canDepart && departures.moments[departed] <= (arrivals.moments.at(arrived) ?? Infinity);
     const call = departs ? departures.calls[departed++] : arrivals.calls[arrived++];
+    // An initial element has no insert, and an element that stays has no remove.
     if (call !== ABSENT) calls.push(call);
   }
   return calls;

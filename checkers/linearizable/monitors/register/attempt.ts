@@ -20,7 +20,8 @@ const NONE = -1;
 export function attemptRegister(steps: Steps): MonitorVerdict {
   const attempt = new Attempt(steps);
   while (attempt.unplaced > 0) {
-    if (attempt.move()) continue;
+    const hasMoved = attempt.move();
+    if (hasMoved) continue;
     const stuck = steps.calls.columns.returned.indexOf(attempt.furthest);
     return proveStaleRead(steps, stuck) ?? inapplicable('the quick search found no valid operation order');
   }
@@ -60,32 +61,33 @@ function hashOf(number: number): number {
 
 class Attempt {
   /** The number of completed calls that the order lacks. */
-  unplaced = 0;
+  unplaced: number;
   /** The position of the latest return at which an order had to turn back. */
   furthest = NONE;
   readonly #steps: Steps;
   /** The calls that the order lacks, as a ring in order of invocation. Its head comes after the last call. */
-  readonly #next: Int32Array;
-  readonly #seen = new Int32Array(1 << HASH_BITS);
+  readonly #nextInRing: Int32Array;
+  readonly #seenHashes = new Int32Array(1 << HASH_BITS);
   /** For each call in the order: the call, the one before it in the ring, and the value before it. */
   readonly #calls: Int32Array;
-  readonly #before: Int32Array;
+  readonly #predecessors: Int32Array;
   readonly #values: Int32Array;
   #depth = 0;
   #deepest = 0;
+  /** The hash of the set of placed calls. It is an XOR, so adding a call again takes it out. */
   #hash = 0;
   /** The calls up to this one were tried at the current depth. */
-  #tried = -1;
+  #triedUpTo = NONE;
   #credit = CREDIT_MAX;
 
   constructor(steps: Steps) {
     const { length, completed } = steps.calls;
     this.unplaced = completed;
     this.#steps = steps;
-    this.#next = new Int32Array(length + 1);
-    for (let call = 0; call < length; call++) this.#next[call] = call + 1;
+    this.#nextInRing = new Int32Array(length + 1);
+    for (let call = 0; call < length; call++) this.#nextInRing[call] = call + 1;
     this.#calls = new Int32Array(length);
-    this.#before = new Int32Array(length);
+    this.#predecessors = new Int32Array(length);
     this.#values = new Int32Array(length + 1);
   }
 
@@ -98,39 +100,43 @@ class Attempt {
     const { invoked, returned } = this.#steps.calls.columns;
     const head = this.#calls.length;
     let firstReturn = NEVER;
-    for (let before = head; ; before = this.#next[before]) {
-      const call = this.#next[before];
+    for (let before = head; ; before = this.#nextInRing[before]) {
+      const call = this.#nextInRing[before];
       if (call === head || invoked[call] > firstReturn) break;
       this.#credit--;
       if (this.#credit < 0) return false;
-      if (call > this.#tried && this.#place(call, before)) return true;
+      if (call > this.#triedUpTo && this.#tryToPlace(call, before)) return true;
       if (returned[call] < firstReturn) firstReturn = returned[call];
     }
     if (firstReturn > this.furthest) this.furthest = firstReturn;
     if (this.#depth === 0) return false;
-    // No call can come next, so take back the last one and go on with the calls after it.
-    const last = this.#calls[--this.#depth];
-    this.#tried = last;
-    this.#next[this.#before[this.#depth]] = last;
-    this.#hash ^= hashOf(last);
-    if (returned[last] !== NEVER) this.unplaced++;
+    this.#takeBackLast();
     return true;
   }
 
-  #place(call: number, before: number): boolean {
+  #takeBackLast(): void {
+    const last = this.#calls[--this.#depth];
+    this.#triedUpTo = last;
+    // A placed call has kept its own link, so restoring that of its predecessor puts it back into the ring.
+    this.#nextInRing[this.#predecessors[this.#depth]] = last;
+    this.#hash ^= hashOf(last);
+    if (!this.#steps.calls.hasCrashed(last)) this.unplaced++;
+  }
+
+  #tryToPlace(call: number, before: number): boolean {
     const value = this.#valueAfter(call, this.#values[this.#depth]);
     if (value === REFUSED) return false;
     const hash = this.#hash ^ hashOf(call);
     // Values are hashed as negative numbers, so that they differ from calls.
     const configuration = hash ^ hashOf(-2 - value);
     const slot = configuration >>> (32 - HASH_BITS);
-    if (this.#seen[slot] === configuration) return false;
-    this.#seen[slot] = configuration;
+    if (this.#seenHashes[slot] === configuration) return false;
+    this.#seenHashes[slot] = configuration;
     this.#hash = hash;
-    this.#tried = -1;
-    this.#next[before] = this.#next[call];
+    this.#triedUpTo = NONE;
+    this.#nextInRing[before] = this.#nextInRing[call];
     this.#calls[this.#depth] = call;
-    this.#before[this.#depth] = before;
+    this.#predecessors[this.#depth] = before;
     this.#values[++this.#depth] = value;
     if (this.#steps.calls.columns.returned[call] !== NEVER) this.unplaced--;
     if (this.#depth > this.#deepest) {

@@ -19,7 +19,8 @@ const EARLIER_SWAPS_MAX = 4;
 export function explainUnwrittenValue(blocks: Blocks, value: number): MonitorVerdict {
   const { steps, periods } = blocks;
   const evidence = new Evidence(blocks);
-  const reader = readerIn(blocks, value);
+  // The first period of a value has the value's number. So here and below, a value also names that period.
+  const reader = findReader(blocks, value);
   if (reader !== NONE) {
     evidence.add(reader);
   } else {
@@ -81,13 +82,12 @@ export function explainEarlyReturn(
   evidence.addChain(chain, from, to);
   evidence.addReturn(periods.firstReturn[to]);
   if (from === to) {
-    return evidence.verdict(
-      `the value ${evidence.showAt(to)} was read before the operation that wrote it began`,
-    );
+    const value = evidence.showPeriod(to);
+    return evidence.verdict(`the value ${value} was read before the operation that wrote it began`);
   }
   evidence.addInvocation(periods.lastInvocation[from]);
   return evidence.verdict(
-    `the value ${evidence.showAt(from)} reappeared after ${evidence.showAt(to)}, which had replaced it`,
+    `the value ${evidence.showPeriod(from)} reappeared after ${evidence.showPeriod(to)}, which had replaced it`,
   );
 }
 
@@ -105,9 +105,9 @@ export function explainOverlappingBlocks(blocks: Blocks, blockA: number, blockB:
     evidence.addInvocation(span.invoked);
     evidence.addChain(span.chain, span.from, span.to);
   }
-  const from = evidence.showAt(outerSpan.first);
-  const seen = evidence.showAt(outerSpan.last);
-  const overwriting = evidence.showAt(innerSpan.first);
+  const from = evidence.showPeriod(outerSpan.first);
+  const seen = evidence.showPeriod(outerSpan.last);
+  const overwriting = evidence.showPeriod(innerSpan.first);
   return evidence.verdict(
     outerSpan.first === outerSpan.last
       ? `the value ${seen} was seen both before and after ${overwriting}, though it was written only once`
@@ -122,10 +122,11 @@ export function explainWrongMiss(blocks: Blocks, miss: number): MonitorVerdict {
   const evidence = new Evidence(blocks);
   evidence.add(miss);
   evidence.addReturn(periods.firstReturn[value]);
-  const stillHeld = periods.lastInvocation[value];
+  // The value was still there after the miss if a later call found it: a read, or else the swap that replaced it.
+  const lastFound = periods.lastInvocation[value];
   const next = following?.[value] ?? NONE;
-  if (stillHeld > steps.calls.columns.returned[miss]) {
-    evidence.addInvocation(stillHeld);
+  if (lastFound > steps.calls.columns.returned[miss]) {
+    evidence.addInvocation(lastFound);
     evidence.addChain(chainUpTo(blocks, value), value, value);
   } else {
     evidence.addChain(chainUpTo(blocks, next), value, next);
@@ -187,10 +188,11 @@ class Evidence {
     const cameFrom = new Map([[period, NONE]]);
     // Iterating over a Map also visits the keys that are added meanwhile, so `cameFrom` is the queue too.
     for (const reached of cameFrom.keys()) {
-      const reader = this.#readerIn(reached);
-      if (reader !== NONE || !this.#needsProof(periods.producer[reached])) {
+      const reader = this.#findReader(reached);
+      const isUncertain = this.#needsProof(periods.producer[reached]);
+      if (!isUncertain || reader !== NONE) {
         for (let step = reached; step !== period; step = cameFrom.get(step) ?? period) this.addProducer(step);
-        if (reader !== NONE && this.#needsProof(periods.producer[reached])) this.#calls.add(reader);
+        if (isUncertain) this.#calls.add(reader);
         return;
       }
       periods.periodOf.forEach((next, call) => {
@@ -201,13 +203,14 @@ class Evidence {
   }
 
   /** A completed call that found the period's value; one that is already chosen, if possible. */
-  #readerIn(period: number): number {
+  #findReader(period: number): number {
     const { steps, periods } = this.#blocks;
     const observes = (call: number): boolean =>
       steps.role[call] === OBSERVE && periods.periodOf[call] === period;
-    return [...this.#calls].find(observes) ?? readerIn(this.#blocks, period);
+    return [...this.#calls].find(observes) ?? findReader(this.#blocks, period);
   }
 
+  /** A crashed call may have had no effect. An append is a swap only because a read shows which text it found. */
   #needsProof(producer: number): boolean {
     const { role, calls, readsShowSwaps } = this.#blocks.steps;
     if (producer < 0) return false;
@@ -218,7 +221,7 @@ class Evidence {
     return show(this.#blocks.steps.valueAt(value));
   }
 
-  showAt(period: number): string {
+  showPeriod(period: number): string {
     return this.show(this.#blocks.periods.valueOf(period));
   }
 
@@ -228,7 +231,7 @@ class Evidence {
 }
 
 /** A completed call that found the period's value; NONE if there is none. */
-function readerIn({ steps, periods }: Blocks, period: number): number {
+function findReader({ steps, periods }: Blocks, period: number): number {
   return periods.periodOf.findIndex(
     (callPeriod, call) => callPeriod === period && steps.role[call] === OBSERVE,
   );
@@ -257,9 +260,7 @@ interface Span {
   /** The outermost periods, in order of the chain. */
   readonly from: number;
   readonly to: number;
-  /**
-   * The period `first` has the early return, at `returned`. The period `last` has the late invocation, at `invoked`.
-   */
+  /** The period `first` has the early return, at `returned`, and `last` has the late invocation, at `invoked`. */
   readonly first: number;
   readonly returned: number;
   readonly last: number;

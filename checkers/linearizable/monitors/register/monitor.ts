@@ -1,6 +1,6 @@
 /**
- * The monitors for registers with read, write and compare-and-set. The exact one needs each value that a call found to
- * be produced by a single call.
+ * The monitors for registers with read, write and compare-and-set. `registerMonitor` needs each value that a call found
+ * to be produced by a single call. `registerAttempt` has no such condition, but may give up.
  */
 import type { Json } from '../../../../harness/base/json.ts';
 import { ABSENT, type Calls, NEVER } from '../../calls.ts';
@@ -30,7 +30,7 @@ export function registerMonitor(names: RegisterFunctions): Monitor {
 /** The general searches decide shorter histories at once. */
 const ATTEMPT_CALLS_MIN = 2000;
 
-/** For values that recur: decides a long history if an order or a stale read is easy to find. */
+/** Decides a long history if an order or a stale read is easy to find. */
 export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPT_CALLS_MIN): Monitor {
   const check = checkViaSteps(names, attemptRegister);
   return {
@@ -57,9 +57,7 @@ function isJson(value: unknown): value is Json {
 /** Translates calls to steps. */
 class RegisterReader {
   readonly #calls: Calls;
-  /** READ, WRITE, CAS or UNKNOWN for each function of the history. */
-  readonly #functions: Uint8Array;
-  readonly #hasCas: boolean;
+  readonly #functionKinds: Uint8Array;
   readonly #numbers: SmallNumbers;
   readonly #role: Uint8Array;
   readonly #value: Int32Array;
@@ -75,13 +73,13 @@ class RegisterReader {
       if (write.includes(f)) return WRITE;
       return cas.includes(f) ? CAS : UNKNOWN;
     });
-    this.#functions = Uint8Array.from(kinds);
-    this.#hasCas = kinds.includes(CAS);
-    this.#falseId = this.#hasCas ? calls.values.idOf(false) : ABSENT;
+    this.#functionKinds = Uint8Array.from(kinds);
+    const hasCas = kinds.includes(CAS);
+    this.#falseId = hasCas ? calls.values.idOf(false) : ABSENT;
     this.#numbers = new SmallNumbers(calls.values, 1 + calls.length);
     this.#role = new Uint8Array(calls.length);
     this.#value = new Int32Array(calls.length);
-    this.#next = new Int32Array(this.#hasCas ? calls.length : 0);
+    this.#next = new Int32Array(hasCas ? calls.length : 0);
   }
 
   /** The steps; or a verdict if a call is not a register's. */
@@ -109,11 +107,13 @@ class RegisterReader {
     };
   }
 
+  /** Fills the columns of the steps. Returns a reason if a call is not supported. */
   #readCalls(): string | undefined {
     const { f, argument, result, returned } = this.#calls.columns;
     for (let call = 0; call < this.#calls.length; call++) {
-      const kind = this.#functions[f[call]];
+      const kind = this.#functionKinds[f[call]];
       if (kind === READ) {
+        // A crashed read keeps the role NOTHING, which is 0.
         if (returned[call] === NEVER) continue;
         this.#role[call] = OBSERVE;
         this.#value[call] = this.#numbers.of(result[call]);

@@ -20,6 +20,8 @@ export const NONE = -1;
 export const INITIAL = -2;
 /** A position before the history. */
 export const BEFORE_ALL = -1;
+/** The number of the initial value, and of its period. */
+const INITIAL_VALUE = 0;
 
 /** The periods, as columns. A value's first period has the value's number. Periods of repeated values follow. */
 export interface Periods {
@@ -51,7 +53,7 @@ function findProducers({ calls, role, value, next, valueCount }: Steps): {
   repeated: readonly number[];
 } {
   const producer = new Int32Array(valueCount).fill(NONE);
-  producer[0] = INITIAL;
+  producer[INITIAL_VALUE] = INITIAL;
   const repeated: number[] = [];
   for (let call = 0; call < calls.length; call++) {
     const callRole = role[call];
@@ -77,13 +79,13 @@ function markFoundValues({ calls, role, value, next, hasSwaps }: Steps, producer
   }
   // If a crashed swap took effect, so did the producer of the value that it found. For a value with two producers
   // this stops too early, but then the value is ambiguous and the monitor does not decide.
+  const isCrashedSwap = (call: number): boolean =>
+    call >= 0 && role[call] === SWAP && returned[call] === NEVER;
   for (const swap of crashedSwaps) {
-    let at = swap;
-    while (at >= 0 && role[at] === SWAP && returned[at] === NEVER && found[next[at]] === 1) {
-      const expected = value[at];
-      if (found[expected] === 1) break;
-      found[expected] = 1;
-      at = producer[expected];
+    for (let call = swap; isCrashedSwap(call); call = producer[value[call]]) {
+      const tookEffect = found[next[call]] === 1;
+      if (!tookEffect || found[value[call]] === 1) break;
+      found[value[call]] = 1;
     }
   }
   return found;
@@ -105,7 +107,7 @@ class PeriodBuilder {
     this.#producer = extraPeriods > 0 ? grown(producer, capacity) : producer;
     this.#firstReturn = new Int32Array(capacity).fill(NEVER);
     this.#lastInvocation = new Int32Array(capacity).fill(BEFORE_ALL);
-    this.#firstReturn[0] = BEFORE_ALL;
+    this.#firstReturn[INITIAL_VALUE] = BEFORE_ALL;
   }
 
   build(): Periods {
@@ -113,7 +115,7 @@ class PeriodBuilder {
     const { invoked, returned } = calls.columns;
     const periodOf = new Int32Array(calls.length);
     for (let call = 0; call < calls.length; call++) {
-      const period = this.#periodOf(call);
+      const period = this.#assignPeriod(call);
       periodOf[call] = period;
       if (period === NONE) continue;
       const end = returned[call];
@@ -133,7 +135,7 @@ class PeriodBuilder {
     };
   }
 
-  #periodOf(call: number): number {
+  #assignPeriod(call: number): number {
     const { role, value, next, calls, valueCount } = this.#steps;
     const callRole = role[call];
     if (callRole === OBSERVE) return value[call];

@@ -16,6 +16,7 @@ import { OBSERVE, SET, type Steps, SWAP } from './steps.ts';
 
 /** A text as a linked list of its pieces: the last piece follows the text `prefix`. */
 interface TextNode {
+  /** The number of the text as a value of the register. */
   readonly value: number;
   readonly text: Json;
   readonly prefix: TextNode | undefined;
@@ -39,9 +40,7 @@ const LENGTHS_MAX = 16;
 export const textMonitor: Monitor = {
   name: 'text-zones',
   check(calls, initial) {
-    if (initial !== null && typeof initial !== 'string') {
-      return inapplicable('the state is not a string');
-    }
+    if (initial !== null && typeof initial !== 'string') return inapplicable('the state is not a string');
     const steps = new TextReader(calls, initial).read();
     return 'valid' in steps ? steps : decideRegister(steps);
   },
@@ -50,23 +49,21 @@ export const textMonitor: Monitor = {
 /** Translates calls to the steps of a register. */
 class TextReader {
   readonly #calls: Calls;
-  readonly #root: TextNode;
+  readonly #initial: TextNode;
   /** The text of each value. */
   readonly #texts: Json[] = [];
   readonly #puts = new Map<string, Piece>();
   readonly #appends = new Map<string, Piece>();
-  /** The pieces of all puts and appends. */
   readonly #pieces: Piece[] = [];
   readonly #reads: number[] = [];
-  /** The result of each read, in order of `#reads`. */
-  readonly #found: TextNode[] = [];
+  readonly #readResults: TextNode[] = [];
   #lengths: readonly number[] = [];
   /** The text that was split last. Most reads continue it. */
   #latest: TextNode | undefined;
 
   constructor(calls: Calls, initial: string | null) {
     this.#calls = calls;
-    this.#root = this.#newNode(initial, undefined);
+    this.#initial = this.#newNode(initial, undefined);
   }
 
   /** The steps; or a verdict if a read is impossible or ambiguous. */
@@ -79,7 +76,7 @@ class TextReader {
       const node = nodes.get(result) ?? this.#splitText(this.#calls.values.at(result), read);
       if ('valid' in node) return node;
       nodes.set(result, node);
-      this.#found.push(node);
+      this.#readResults.push(node);
     }
     return this.#toSteps();
   }
@@ -121,34 +118,36 @@ class TextReader {
   /** Splits the text into pieces, and records the place of each. */
   #splitText(text: Json, read: number): TextNode | MonitorVerdict {
     if (typeof text !== 'string' || text === '')
-      return text === this.#root.text ? this.#root : unproducedText(text, read);
+      return text === this.#initial.text ? this.#initial : unproducedText(text, read);
     // Start from the longest prefix that is split already.
     let node = this.#latest;
     while (node !== undefined && !text.startsWith(textOf(node))) node = node.prefix;
     for (let at = textOf(node).length; at < text.length; at = textOf(node).length) {
-      const next =
-        at === 0
-          ? this.#firstPiece(text, read)
-          : this.#placeIfUnique(this.#piecesAt(this.#appends, text, at), node, text, read);
+      const next = at === 0 ? this.#firstPiece(text, read) : this.#nextPiece(node, text, read);
       if ('valid' in next) return next;
       node = next;
     }
     this.#latest = node;
-    return node ?? this.#root;
+    return node ?? this.#initial;
+  }
+
+  #nextPiece(prefix: TextNode | undefined, text: string, read: number): TextNode | MonitorVerdict {
+    const appends = this.#piecesAt(this.#appends, text, textOf(prefix).length);
+    return this.#placeIfUnique(appends, prefix, text, read);
   }
 
   /** The first piece of the text: a put, an append to an empty text, or the initial text. */
   #firstPiece(text: string, read: number): TextNode | MonitorVerdict {
-    const initial = this.#root.text;
+    const initial = this.#initial.text;
     const puts = this.#piecesAt(this.#puts, text, 0);
     // A text that starts with a non-empty initial text continues it, unless a put matches too.
     if (initial !== null && initial !== '') {
-      if (!text.startsWith(textOf(this.#root))) return this.#placeIfUnique(puts, undefined, text, read);
-      return puts.length === 0 ? this.#root : ambiguous(text);
+      if (!text.startsWith(textOf(this.#initial))) return this.#placeIfUnique(puts, undefined, text, read);
+      return puts.length === 0 ? this.#initial : ambiguous(text);
     }
     // The initial text is empty, so an append may come first, unless another call certainly changed the text before.
     const appends = this.#piecesAt(this.#appends, text, 0);
-    if (puts.length === 0) return this.#placeIfUnique(appends, this.#root, text, read);
+    if (puts.length === 0) return this.#placeIfUnique(appends, this.#initial, text, read);
     const mayBeAppend = appends.some(({ call }) => this.#mayBeFirst(call));
     return mayBeAppend ? ambiguous(text) : this.#placeIfUnique(puts, undefined, text, read);
   }
@@ -171,13 +170,13 @@ class TextReader {
 
   /** Records the place of the piece, if exactly one matches. */
   #placeIfUnique(
-    [piece, other]: readonly (Piece | undefined)[],
+    pieces: readonly Piece[],
     prefix: TextNode | undefined,
     text: string,
     read: number,
   ): TextNode | MonitorVerdict {
-    if (piece === undefined) return unproducedText(text, read);
-    return other === undefined ? this.#place(piece, prefix, read) : ambiguous(text);
+    if (pieces.length === 0) return unproducedText(text, read);
+    return pieces.length === 1 ? this.#place(pieces[0], prefix, read) : ambiguous(text);
   }
 
   /** A read shows the piece after the text `prefix`. It is a contradiction if another read shows it elsewhere. */
@@ -200,9 +199,10 @@ class TextReader {
     const next = new Int32Array(this.#calls.length);
     this.#reads.forEach((read, place) => {
       role[read] = OBSERVE;
-      value[read] = this.#found[place].value;
+      value[read] = this.#readResults[place].value;
     });
     for (const { call, text, shown } of this.#pieces) {
+      // A piece that no read shows counts as a put of a value of its own.
       const node = shown?.node ?? this.#newNode(text, undefined);
       const { prefix } = node;
       role[call] = prefix === undefined ? SET : SWAP;

@@ -41,6 +41,10 @@ const MAX_OPEN = 64;
 const WORD_BITS = 32;
 /** A position before the history. */
 const START = -1;
+const IN_SET = 1;
+
+/** The bit of a slot within its word. */
+const bitOf = (slot: number): number => 1 << (slot % WORD_BITS);
 
 /** A flip happens just before the return at position `at`. */
 export interface Flip {
@@ -58,14 +62,14 @@ interface FlipList {
 }
 
 interface Configuration {
-  /** 1 if the element is in the set. `since` is the position of the last flip. */
   readonly value: number;
+  /** The position of the last flip. */
   readonly since: number;
   /** The used adds and removes, as a 64-bit set of slots in two words. */
   usedLow: number;
   usedHigh: number;
-  /** How many of the crashed removes and of the crashed adds were used. */
-  readonly crashedUsed: readonly [number, number];
+  readonly crashedAddsUsed: number;
+  readonly crashedRemovesUsed: number;
   readonly chain: FlipList | undefined;
 }
 
@@ -116,22 +120,22 @@ class Sweep {
   #frontier: Configuration[];
   #next: Configuration[] = [];
   #exhaustive = true;
-  #overflow = false;
+  #hasTooManyOpen = false;
 
   constructor(element: ElementCalls) {
     this.#element = element;
     this.#openByValue = [new OpenCallsOfValue(element), new OpenCallsOfValue(element)];
     this.#slots = new Int8Array(element.values.length);
-    this.#frontier = [
-      {
-        value: element.initial,
-        since: START,
-        usedLow: 0,
-        usedHigh: 0,
-        crashedUsed: [0, 0],
-        chain: undefined,
-      },
-    ];
+    const start = {
+      value: element.initial,
+      since: START,
+      usedLow: 0,
+      usedHigh: 0,
+      crashedAddsUsed: 0,
+      crashedRemovesUsed: 0,
+      chain: undefined,
+    };
+    this.#frontier = [start];
   }
 
   run(): Flips {
@@ -141,7 +145,7 @@ class Sweep {
       const deadline = returned[due];
       if (deadline === NEVER) break;
       for (; arrived < invoked.length && invoked[arrived] < deadline; arrived++) this.#admit(arrived);
-      if (this.#overflow) return { at: deadline, exhaustive: false };
+      if (this.#hasTooManyOpen) return { at: deadline, exhaustive: false };
       if (isWrite[due] === 0 && isRequired[due] === 0) continue;
       this.#next = [];
       for (const configuration of this.#frontier) this.#expand(configuration, due, deadline);
@@ -154,17 +158,13 @@ class Sweep {
     return { flips: () => toArray(this.#frontier[0].chain) };
   }
 
-  #openWith(value: number): OpenCallsOfValue {
-    return this.#openByValue[value === 1 ? 1 : 0];
-  }
-
   #admit(call: number): void {
     const { isWrite, returned, values } = this.#element;
-    this.#openWith(values[call]).admit(call);
+    this.#openByValue[values[call]].admit(call);
     if (isWrite[call] === 0 || returned[call] === NEVER) return;
     const slot = this.#freeSlots.pop() ?? this.#slotCount++;
     if (slot < MAX_OPEN) this.#slots[call] = slot;
-    else this.#overflow = true;
+    else this.#hasTooManyOpen = true;
   }
 
   /** Adds the configurations that this one can become just before `due` returns. */
@@ -180,7 +180,7 @@ class Sweep {
     if (!mustFlip && !isUnusedWrite) return;
     if (hasOtherValue) {
       this.#add(this.#flip(configuration, value, deadline));
-    } else if (this.#openWith(other).lastInvocationNeeding(deadline) > configuration.since) {
+    } else if (this.#openByValue[other].lastInvocationNeeding(deadline) > configuration.since) {
       const flippedAway = this.#flip(configuration, other, deadline);
       if (flippedAway !== undefined) this.#add(this.#flip(flippedAway, value, deadline));
     }
@@ -192,37 +192,35 @@ class Sweep {
 
   #isUsed({ usedLow, usedHigh }: Configuration, call: number): boolean {
     const slot = this.#slots[call];
-    return (((slot < WORD_BITS ? usedLow : usedHigh) >>> (slot % WORD_BITS)) & 1) === 1;
+    return ((slot < WORD_BITS ? usedLow : usedHigh) & bitOf(slot)) !== 0;
   }
 
   /** The configuration after a flip to the value; undefined if no unused call can make it. */
   #flip(from: Configuration, value: number, at: number): Configuration | undefined {
-    const side = this.#openWith(value);
-    const call = side.writes.find((open) => !this.#isUsed(from, open));
-    if (call !== undefined) {
+    const { writes, crashed } = this.#openByValue[value];
+    let { usedLow, usedHigh, crashedAddsUsed, crashedRemovesUsed } = from;
+    let call = writes.find((open) => !this.#isUsed(from, open));
+    if (call === undefined) {
+      call = crashed.at(value === IN_SET ? crashedAddsUsed : crashedRemovesUsed);
+      if (call === undefined) return undefined;
+      if (value === IN_SET) crashedAddsUsed++;
+      else crashedRemovesUsed++;
+    } else {
       const slot = this.#slots[call];
-      const bit = 1 << (slot % WORD_BITS);
-      const chain = { flip: { call, at }, before: from.chain };
-      const usedLow = slot < WORD_BITS ? from.usedLow | bit : from.usedLow;
-      const usedHigh = slot < WORD_BITS ? from.usedHigh : from.usedHigh | bit;
-      return { value, since: at, usedLow, usedHigh, crashedUsed: from.crashedUsed, chain };
+      if (slot < WORD_BITS) usedLow |= bitOf(slot);
+      else usedHigh |= bitOf(slot);
     }
-    const [removesUsed, addsUsed] = from.crashedUsed;
-    const crashed = side.crashed.at(value === 1 ? addsUsed : removesUsed);
-    if (crashed === undefined) return undefined;
-    const chain = { flip: { call: crashed, at }, before: from.chain };
-    const used =
-      value === 1 ? ([removesUsed, addsUsed + 1] as const) : ([removesUsed + 1, addsUsed] as const);
-    return { value, since: at, usedLow: from.usedLow, usedHigh: from.usedHigh, crashedUsed: used, chain };
+    const chain = { flip: { call, at }, before: from.chain };
+    return { value, since: at, usedLow, usedHigh, crashedAddsUsed, crashedRemovesUsed, chain };
   }
 
   /** An add or a remove has returned, so it no longer matters which configurations used it. */
   #close(call: number): void {
-    const { writes } = this.#openWith(this.#element.values[call]);
+    const { writes } = this.#openByValue[this.#element.values[call]];
     writes.splice(writes.indexOf(call), 1);
     const slot = this.#slots[call];
     this.#freeSlots.push(slot);
-    const keep = ~(1 << (slot % WORD_BITS));
+    const keep = ~bitOf(slot);
     for (const configuration of this.#next) {
       if (slot < WORD_BITS) configuration.usedLow &= keep;
       else configuration.usedHigh &= keep;
@@ -235,15 +233,15 @@ class Sweep {
       this.#frontier = this.#next;
       return;
     }
-    const lastNeeding = this.#openByValue.map((side) => side.lastInvocationNeeding(deadline));
+    const lastNeeding = this.#openByValue.map((open) => open.lastInvocationNeeding(deadline));
     // An earlier flip is as good as a later one if every open call of the other value began before it.
     const dominates = (a: Configuration, b: Configuration): boolean =>
       a.value === b.value &&
       (a.since >= b.since || a.since > lastNeeding[1 - a.value]) &&
       (a.usedLow & ~b.usedLow) === 0 &&
       (a.usedHigh & ~b.usedHigh) === 0 &&
-      a.crashedUsed[0] <= b.crashedUsed[0] &&
-      a.crashedUsed[1] <= b.crashedUsed[1];
+      a.crashedRemovesUsed <= b.crashedRemovesUsed &&
+      a.crashedAddsUsed <= b.crashedAddsUsed;
     const kept: Configuration[] = [];
     for (const candidate of this.#next) {
       if (kept.some((other) => dominates(other, candidate))) continue;

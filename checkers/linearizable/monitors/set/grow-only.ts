@@ -5,20 +5,27 @@
  *
  * The monitor always decides, even if an element is added several times, because only the first add changes the set.
  * This can be the add that was invoked first: it can take effect before the others, and there is no other constraint
- * on it. The others float (list/ranks.ts).
+ * on it. The others change nothing, so they *float*: they may take effect at any later time (list/ranks.ts).
  *
  * Elements that no read contains were added after all reads. A crashed add of such an element is left out.
- *
- * The ranks interleave both: the first adds of level n have the rank 2n, and the reads of level n have 2n + 1.
  */
 import type { Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../../calls.ts';
-import { findInversion, orderByRank, type Ranks, UNRANKED } from '../list/ranks.ts';
+import {
+  findInversion,
+  isReadRank,
+  levelOfRank,
+  orderByRank,
+  readRank,
+  UNRANKED,
+  updateRank,
+} from '../list/ranks.ts';
 import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { SmallNumbers } from '../register/numbers.ts';
 
 const NONE = -1;
+const INITIAL_LEVEL = 0;
 
 /** A monitor for models whose state is the list of the elements in canonical form. */
 export const growOnlySetMonitor: Monitor = {
@@ -53,13 +60,13 @@ class SetCheck {
   readonly #reads: number[] = [];
   /** For each element, the add that was invoked first, or NONE. */
   #firstAdd = new Int32Array(0);
-  /** For each element, its level: 0 if the initial set contains it, NONE if no read does. */
+  /** For each element, its level. NONE if neither the initial set nor a read contains it. */
   #levelOf = new Int32Array(0);
   /** How many elements have a level. */
   #levelledCount = 0;
-  /** A result of each level. Level 0, the initial set, may have none. */
+  /** A result of each level. INITIAL_LEVEL has none if no read returned the initial set. */
   readonly #resultOfLevel: (ReadResult | undefined)[] = [undefined];
-  /** The level of each result of a read, by its number. */
+  /** The level of each result of a read, by the id of its value. */
   readonly #levelOfResult = new Map<number, number>();
   readonly #rank: Int32Array;
   readonly #floats: Uint8Array;
@@ -78,12 +85,8 @@ class SetCheck {
     const wrong = this.#findLevels(initialElements, this.#distinctResults());
     if (wrong !== undefined) return wrong;
     this.#rankCalls();
-    const ranks: Ranks = {
-      calls: this.#calls,
-      rank: this.#rank,
-      isFloating: this.#floats,
-      rankCount: 2 * this.#resultOfLevel.length + 1,
-    };
+    const rankCount = updateRank(this.#resultOfLevel.length) + 1;
+    const ranks = { calls: this.#calls, rank: this.#rank, isFloating: this.#floats, rankCount };
     const inversion = findInversion(ranks);
     if (inversion !== undefined) return this.#explain(inversion.early, inversion.late);
     return { valid: true, order: () => orderByRank(ranks) };
@@ -110,7 +113,6 @@ class SetCheck {
     return undefined;
   }
 
-  /** The distinct results of reads. */
   #distinctResults(): ReadResult[] {
     const { values, columns } = this.#calls;
     const results = new Map<number, ReadResult>();
@@ -132,13 +134,14 @@ class SetCheck {
   ): MonitorVerdict | undefined {
     this.#firstAdd = this.#findFirstAdds();
     this.#levelOf = new Int32Array(this.#numbers.count).fill(NONE);
-    for (const element of initialElements) this.#levelOf[element] = 0;
+    for (const element of initialElements) this.#levelOf[element] = INITIAL_LEVEL;
     this.#levelledCount = initialElements.length;
     for (const readResult of distinctBySize(results, this.#numbers.count)) {
       const fresh = this.#newElementsIn(readResult);
       // The result must contain all elements that have a level already.
       if (readResult.elements.length - fresh.length < this.#levelledCount)
         return this.#explainMissing(readResult, fresh);
+      // New elements begin a new level. Otherwise the result belongs to the last one.
       if (fresh.length > 0) this.#resultOfLevel.push(readResult);
       else this.#resultOfLevel[this.#resultOfLevel.length - 1] ??= readResult;
       const level = this.#resultOfLevel.length - 1;
@@ -177,71 +180,60 @@ class SetCheck {
     const lost = [...this.#levelOf.keys()].findIndex(
       (element) => this.#levelOf[element] !== NONE && !has.has(element),
     );
-    if (this.#levelOf[lost] === 0)
-      return invalid(
-        [readResult.call],
-        `a read is missing ${this.#show(lost)}, which was there from the start`,
-      );
+    const missing = this.#show(lost);
+    if (this.#levelOf[lost] === INITIAL_LEVEL)
+      return invalid([readResult.call], `a read is missing ${missing}, which was there from the start`);
+    // This result is at least as large as the one before, so it has another element in place of the lost one.
     const smaller = this.#resultOfLevel.at(-1);
     const gained = fresh[0];
     return invalid(
       [readResult.call, smaller?.call ?? NONE, this.#firstAdd[lost], this.#firstAdd[gained]],
-      `one read has ${this.#show(lost)} without ${this.#show(gained)}, another has it the other way round`,
+      `one read has ${missing} without ${this.#show(gained)}, another has it the other way round`,
     );
   }
 
   /** Adds of a level take effect after the reads of the level below, and before the reads of their own. */
   #rankCalls(): void {
     const { argument, result, returned } = this.#calls.columns;
-    for (const read of this.#reads) this.#rank[read] = 2 * (this.#levelOfResult.get(result[read]) ?? 0) + 1;
+    for (const read of this.#reads) this.#rank[read] = readRank(this.#levelOfResult.get(result[read]) ?? 0);
     for (const add of this.#adds) {
       const element = this.#numbers.of(argument[add]);
       const level = this.#levelOf[element];
-      const isFirst = this.#firstAdd[element] === add && level !== 0;
+      const isFirst = this.#firstAdd[element] === add && level !== INITIAL_LEVEL;
       // A crashed add is needed only as the first add of an element that was read.
       if (returned[add] === NEVER && (level === NONE || !isFirst)) continue;
-      this.#rank[add] = 2 * (level === NONE ? this.#resultOfLevel.length : level);
+      this.#rank[add] = updateRank(level === NONE ? this.#resultOfLevel.length : level);
       if (!isFirst) this.#floats[add] = 1;
     }
   }
 
   /** `early` returned before `late` was invoked, but the reads put it after `late`. */
   #explain(early: number, late: number): MonitorVerdict {
-    if (this.#isRead(late)) {
-      if (!this.#isRead(early)) {
-        return invalid(
-          [early, late],
-          `the read is missing ${this.#element(early)}, which was added before it began`,
-        );
-      }
-      const seen = this.#resultOfLevel[this.#level(early)];
-      const lacking = this.#resultOfLevel[this.#level(late)];
-      const has = new Set(lacking?.elements);
-      const lost = seen?.elements.find((element) => !has.has(element)) ?? NONE;
-      const add = this.#firstAdd[lost];
-      return invalid(
-        [early, late, add],
-        `the read is missing ${this.#show(lost)}, which an earlier read returned`,
-      );
+    const isEarlyRead = isReadRank(this.#rank[early]);
+    const isLateRead = isReadRank(this.#rank[late]);
+    if (isEarlyRead && isLateRead) {
+      const lateElements = new Set(this.#resultAt(late)?.elements);
+      const lost = this.#resultAt(early)?.elements.find((element) => !lateElements.has(element)) ?? NONE;
+      const reason = `the read is missing ${this.#show(lost)}, which an earlier read returned`;
+      return invalid([early, late, this.#firstAdd[lost]], reason);
     }
-    if (this.#isRead(early)) {
-      return invalid([early, late], `${this.#element(late)} was read before its addition began`);
-    }
+    if (isEarlyRead)
+      return invalid([early, late], `${this.#showAdded(late)} was read before its addition began`);
+    const added = this.#showAdded(early);
+    if (isLateRead)
+      return invalid([early, late], `the read is missing ${added}, which was added before it began`);
     return invalid(
-      [early, late, this.#resultOfLevel[this.#level(late)]?.call ?? NONE],
-      `${this.#element(late)} was read without ${this.#element(early)}, which was added first`,
+      [early, late, this.#resultAt(late)?.call ?? NONE],
+      `${this.#showAdded(late)} was read without ${added}, which was added first`,
     );
   }
 
-  #isRead(call: number): boolean {
-    return this.#rank[call] % 2 === 1;
+  /** A result of the level that this call has read or led to. */
+  #resultAt(call: number): ReadResult | undefined {
+    return this.#resultOfLevel[levelOfRank(this.#rank[call])];
   }
 
-  #level(call: number): number {
-    return this.#rank[call] >> 1;
-  }
-
-  #element(add: number): string {
+  #showAdded(add: number): string {
     return show(this.#calls.values.at(this.#calls.columns.argument[add]));
   }
 
@@ -250,14 +242,14 @@ class SetCheck {
   }
 }
 
-/** Removes duplicate elements from the results, and sorts these by size. Numbers of elements are less than `count`. */
+/** Removes duplicate elements from each result in place, and sorts the results by size. Elements are below `count`. */
 function distinctBySize(results: readonly ReadResult[], count: number): ReadResult[] {
-  const seenIn = new Int32Array(count).fill(NONE);
-  const distinct = results.map(({ call, elements }, readResult) => {
+  const lastSeenIn = new Int32Array(count).fill(NONE);
+  const distinct = results.map(({ call, elements }, resultIndex) => {
     let kept = 0;
     for (const element of elements) {
-      if (seenIn[element] === readResult) continue;
-      seenIn[element] = readResult;
+      if (lastSeenIn[element] === resultIndex) continue;
+      lastSeenIn[element] = resultIndex;
       elements[kept++] = element;
     }
     return { call, elements: elements.subarray(0, kept) };

@@ -42,8 +42,12 @@ function decide({ model, init, history: entries }: Checked, options: Partial<Dec
 function compareAlone({ model, init, history: entries }: Checked, valid: boolean, seen: Map<string, number>) {
   const machine = new StateMachine(model, init);
   const ledger = readLedger(recordCalls(entries), machine);
-  const exact = new AdditiveSearch(ledger, machine, false);
-  for (const search of [new Bounds(ledger), exact, new AdditiveSearch(ledger, machine, true)]) {
+  const exact = new AdditiveSearch(ledger, machine, { isRelaxed: false });
+  for (const search of [
+    new Bounds(ledger),
+    exact,
+    new AdditiveSearch(ledger, machine, { isRelaxed: true }),
+  ]) {
     const decision = search.advance(() => false);
     const told = `${search.name}: ${decision}`;
     const mayDecline = search !== exact || exact.hasRefused;

@@ -82,12 +82,12 @@ describe('LookAhead', () => {
     const writes = [...alone(0, 'write', 1), ...alone(0, 'write', 2)];
     const lacks = ahead([...writes, ...alone(1, 'cas', [1, 7], false)]).look;
     assert.notEqual(lacks.classes[0], lacks.classes[1]);
-    assert.equal(lacks.isOnce(lacks.classes[0] ?? -1), false);
+    assert.equal(lacks.isWrittenOnce(lacks.classes[0] ?? -1), false);
     const other = ahead([...writes, ...alone(1, 'cas', [3, 7], false)]).look;
     assert.equal(other.classes[0], other.classes[1]);
     const none = ahead(writes).look;
     assert.equal(none.classes[0], none.classes[1]);
-    assert.equal(none.isOnce(none.classes[0] ?? -1), true);
+    assert.equal(none.isWrittenOnce(none.classes[0] ?? -1), true);
   });
 
   it('should treat a value as spent after its last reader is invoked, unless a call may still change it', () => {
@@ -104,9 +104,9 @@ describe('LookAhead', () => {
   it('should count the write of a value as a loss if a crashed call may still change it', () => {
     const entries = [...alone(0, 'write', 1), ...alone(1, 'read', null, 1)];
     const certain = ahead(entries).look;
-    assert.equal(certain.isOnce(certain.classes[0] ?? -1), true);
+    assert.equal(certain.isWrittenOnce(certain.classes[0] ?? -1), true);
     const doubtful = ahead([...crashed(2, 'cas', [1, 2]), ...entries, ...alone(1, 'read', null, 2)]).look;
-    assert.equal(doubtful.isOnce(doubtful.classes[1] ?? -1), false);
+    assert.equal(doubtful.isWrittenOnce(doubtful.classes[1] ?? -1), false);
   });
 
   it('should count it as a loss if some call needs a value to be absent', async () => {
@@ -200,7 +200,7 @@ describe('LookAhead', () => {
     const calls = recordCalls(history(...alone(0, 'enqueue', 1), ...alone(0, 'dequeue', null, 1)));
     const { ahead: look } = new Timeline(calls, machine, { ...OPTIONS, lookAhead: true });
     const [enqueue = -1] = look.classes;
-    assert.deepEqual([look.isOnce(enqueue), look.barrier], [false, Infinity]);
+    assert.deepEqual([look.isWrittenOnce(enqueue), look.barrier], [false, Infinity]);
     assert.equal(look.normalize(machine.initial, 0), machine.initial);
     assert.equal(look.admits(machine.initial, enqueue, 0), true);
   });
