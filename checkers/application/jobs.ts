@@ -76,44 +76,49 @@ function explain({ value, call, runs }: Job, kind: string, sentence: string, exp
 
 function judgeMissing(jobs: readonly Job[], history: History, { idleMs }: Drained): Finding[] {
   const healedNs = faultSpans(history).reduce((latest, { end }) => Math.max(latest, end), 0);
-  /** When the newest job that ran was enqueued. -1 if no enqueued job ran. */
-  const newestNs = jobs
-    .filter(({ runs }) => runs.length > 0)
-    .reduce((latest, { call }) => Math.max(latest, call?.invoke.time ?? -1), -1);
+  const enqueuesThatRan = jobs.flatMap(({ call, runs }) => (call && runs.length > 0 ? call : []));
+  const newestNs = enqueuesThatRan.reduce((latest, { invoke }) => Math.max(latest, invoke.time), 0);
   const isOvertaken = ({ call }: Job): boolean => newestNs > Math.max(healedNs, call?.completion?.time ?? 0);
   const missing = jobs.filter(isMissing);
   const stuck = missing.filter((job) => !isOvertaken(job));
   const idle = formatDuration(idleMs);
-  const longer = 'If your queue waits longer before it retries a job, raise redeliveryMs.';
-  const hint = newestNs < 0 ? 'No job has ever run: does the worker call ran(value)?' : longer;
-  return [
-    finding('lost', missing.filter(isOvertaken), (job) =>
-      explain(
-        job,
-        'lost',
-        `Job ${show(job.value)} was accepted and never ran, though later jobs did.`,
-        `The run waited ${idle} after the queue last advanced. ${longer}`,
-      ),
-    ),
-    finding('stuck', stuck, (job) =>
-      explain(
-        job,
-        'stuck',
-        `The queue is stuck: ${plural(stuck.length, 'accepted job')} did not run within ${idle}.`,
-        `No later job ran either, so the queue may still have job ${show(job.value)}. ${hint}`,
-      ),
-    ),
-  ];
+  const raiseLimit = 'If your queue waits longer before it retries a job, raise redeliveryMs.';
+  const hint =
+    enqueuesThatRan.length === 0 ? 'No job has ever run: does the worker call ran(value)?' : raiseLimit;
+  const explainLost = (job: Job): Problem => {
+    const sentence = `Job ${show(job.value)} was accepted and never ran, though later jobs did.`;
+    return explain(
+      job,
+      'lost',
+      sentence,
+      `The run waited ${idle} after the queue last advanced. ${raiseLimit}`,
+    );
+  };
+  const explainStuck = (job: Job): Problem => {
+    const sentence = `The queue is stuck: ${plural(stuck.length, 'accepted job')} did not run within ${idle}.`;
+    const explanation = `No later job ran either, so the queue may still have job ${show(job.value)}. ${hint}`;
+    return explain(job, 'stuck', sentence, explanation);
+  };
+  return [finding('lost', missing.filter(isOvertaken), explainLost), finding('stuck', stuck, explainStuck)];
+}
+
+function explainUnexpected(job: Job): Problem {
+  const why = job.call ? 'its enqueue had failed' : 'nobody had enqueued it';
+  const sentence = `Job ${show(job.value)} ran, but ${why}.`;
+  return explain(job, 'unexpected', sentence, 'Only a job that may have been accepted is allowed to run.');
+}
+
+function explainRepeated(job: Job): Problem {
+  const sentence = `Job ${show(job.value)} ran ${job.runs.length} times.`;
+  return explain(job, 'repeated', sentence, "The workload's delivery is 'exactly-once'.");
 }
 
 function check(history: History, isExactlyOnce: boolean): Verdict {
   const jobs = listJobs(history);
   if (isMisreported(jobs)) {
     const example = show(jobs.find(({ call }) => call === undefined)?.value);
-    return undecided(
-      `ran() got ${example}, which is not a job`,
-      'Pass ran() the number that enqueue got as its value.',
-    );
+    const remedy = 'Pass ran() the number that enqueue got as its value.';
+    return undecided(`ran() got ${example}, which is not a job`, remedy);
   }
   const drained = backgroundEntries<Drained>(history, DRAINED).at(-1)?.value;
   const unaccepted = jobs.filter(
@@ -122,22 +127,8 @@ function check(history: History, isExactlyOnce: boolean): Verdict {
   const repeated = jobs.filter(({ runs }) => runs.length > 1);
   const findings = [
     ...(drained === undefined ? [] : judgeMissing(jobs, history, drained)),
-    finding('unexpected', unaccepted, (job) =>
-      explain(
-        job,
-        'unexpected',
-        `Job ${show(job.value)} ran, but ${job.call ? 'its enqueue had failed' : 'nobody had enqueued it'}.`,
-        'Only a job that may have been accepted is allowed to run.',
-      ),
-    ),
-    finding('repeated', isExactlyOnce ? repeated : [], (job) =>
-      explain(
-        job,
-        'repeated',
-        `Job ${show(job.value)} ran ${job.runs.length} times.`,
-        "The workload's delivery is 'exactly-once'.",
-      ),
-    ),
+    finding('unexpected', unaccepted, explainUnexpected),
+    finding('repeated', isExactlyOnce ? repeated : [], explainRepeated),
   ];
   const accepted = jobs.filter(isAccepted).length;
   const counts = { accepted, ranMoreThanOnce: repeated.length };
@@ -147,11 +138,9 @@ function check(history: History, isExactlyOnce: boolean): Verdict {
   // To rule out a second run, the harness must have watched the drained queue for a while.
   const isUnwatched = isExactlyOnce && accepted > 0 && drained?.watchedMs === undefined;
   if (verdict.valid === false || (waiting === 0 && !isUnwatched)) return verdict;
-  return undecided(
-    waiting > 0 ? `${plural(waiting, 'job')} had not run yet` : 'A job could still have run a second time',
-    'The run ended before it could wait for the queue.',
-    counts,
-  );
+  const reason =
+    waiting > 0 ? `${plural(waiting, 'job')} had not run yet` : 'A job could still have run a second time';
+  return undecided(reason, 'The run ended before it could wait for the queue.', counts);
 }
 
 /** Fails if an accepted job never ran, if a job ran that was not accepted, or with `isExactlyOnce` if one ran twice. */

@@ -45,10 +45,11 @@ interface Hold {
   readonly isResumed: boolean;
 }
 
-/** Groups the reports into uninterrupted runs, and leaves out those of holders that may be cut off. */
+/** Groups the reports of each uninterrupted hold, and leaves out those of holders that may be cut off. */
 function groupReports(history: History, { noticeMs, strict }: HolderRules): Report[][] {
   const groups = new Map<string, Report[]>();
-  const holds = new Map<string, { readonly first: Holding; gaps: number }>();
+  /** By instance and hold: the first report, and how many reports have been left out. */
+  const holds = new Map<string, { readonly first: Holding; excluded: number }>();
   /** By instance and fault: when the instance first got a lock after that fault, which shows that it reconnected. */
   const reconnectedMs = new Map<string, number>();
   for (const report of backgroundEntries<Holding>(history, HOLDING)) {
@@ -56,7 +57,7 @@ function groupReports(history: History, { noticeMs, strict }: HolderRules): Repo
     // `cutOff` is 'active' while a fault may cut the instance off, and otherwise identifies the last such fault.
     const { hold, atMs, resumedMs, cutOff, isLost } = value;
     if (isLost === true) continue;
-    const state = holds.getOrInsertComputed(`${node} ${hold}`, () => ({ first: value, gaps: 0 }));
+    const state = holds.getOrInsertComputed(`${node} ${hold}`, () => ({ first: value, excluded: 0 }));
     const fault = `${node} ${cutOff}`;
     const isNewGrant = state.first === value;
     if (isNewGrant) reconnectedMs.getOrInsert(fault, atMs);
@@ -64,9 +65,10 @@ function groupReports(history: History, { noticeMs, strict }: HolderRules): Repo
     const hadTimeToNotice = atMs >= (reconnectedMs.get(fault) ?? Infinity) + noticeMs;
     const isConnected = cutOff !== 'active' && (wasGrantedAfterFault || hadTimeToNotice);
     const isFresh = atMs - state.first.atMs <= FRESH_MS;
-    // A pause changes `resumedMs`, and an excluded report changes `gaps`. Either one starts a new run.
-    if (strict || isConnected || isFresh) addTo(groups, `${node} ${hold} ${resumedMs} ${state.gaps}`, report);
-    else state.gaps++;
+    // A pause changes `resumedMs`, and a report that is left out changes `excluded`. Either starts a new group.
+    if (strict || isConnected || isFresh)
+      addTo(groups, `${node} ${hold} ${resumedMs} ${state.excluded}`, report);
+    else state.excluded++;
   }
   return [...groups.values()];
 }
@@ -87,6 +89,7 @@ function listHolds(history: History, rules: HolderRules): Hold[] {
 }
 
 interface Conflict {
+  /** The key of the lock. */
   readonly value: string;
   readonly first: Hold;
   readonly second: Hold;
@@ -115,32 +118,25 @@ function explainOvertaking({ value: key, first, second }: Conflict): Problem {
   };
 }
 
-function explain({ first, second }: Conflict): Problem {
+function explainOverlap({ first, second }: Conflict): Problem {
   const { key, from } = second;
   const to = Math.min(first.to, second.to);
   const span = spanWords((to - from) * NANOS_PER_MS);
   // The pause is to blame only if the other instance already had the lock when the time to notice it ran out.
-  const resumed = second.isResumed ? second : undefined;
+  const { isResumed } = second;
   const lanes = [first, second].map(toLane);
+  const overlap = { from: { logged: from }, to: { logged: to }, label: `both hold it for ${span}` };
   return {
     title: `Two holders of ${key}`,
-    kind: resumed === undefined ? 'two holders' : 'two holders after a pause',
+    kind: isResumed ? 'two holders after a pause' : 'two holders',
     key,
     sentence: `${first.node} and ${second.node} both held ${key} for ${span}.`,
-    explanation:
-      resumed === undefined
-        ? 'Both were running, and neither had been told that the lock was lost.'
-        : `${resumed.node} had been paused, and went on for longer than noticeMs. ` +
-          'Pass work() a signal that aborts when the lock is lost.',
+    explanation: isResumed
+      ? `${second.node} had been paused, and went on for longer than noticeMs. ` +
+        'Pass work() a signal that aborts when the lock is lost.'
+      : 'Both were running, and neither had been told that the lock was lost.',
     nodes: [first.node, second.node],
-    figures: [
-      {
-        shape: 'lanes',
-        title: `The holders of ${key}`,
-        lanes,
-        overlap: { from: { logged: from }, to: { logged: to }, label: `both hold it for ${span}` },
-      },
-    ],
+    figures: [{ shape: 'lanes', title: `The holders of ${key}`, lanes, overlap }],
   };
 }
 
@@ -170,7 +166,7 @@ function check(history: History, rules: HolderRules): Verdict {
       'A lock must pass from one instance to another: use two instances or more, and await work() while holding it.',
   };
   const findings = [
-    finding('overlapping', overlaps, explain),
+    finding('overlapping', overlaps, explainOverlap),
     finding('overtaken', overtaken, explainOvertaking),
     ...findLostLocks(history),
   ];

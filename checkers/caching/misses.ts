@@ -29,7 +29,7 @@ const ALLOWED_PER_CHANGE = 2;
 
 interface Rule {
   readonly name: string;
-  /** Completes "… reached the store". */
+  /** Completes "The get reached the store …". */
   readonly when: string;
   /** Whether the rule is about this get, given the latest miss. */
   readonly appliesTo: (get: Call, miss: Call) => boolean;
@@ -96,8 +96,9 @@ function listJudgedKeys(history: History, cache: Cache, rule: Rule): KeyMisses[]
 }
 
 function explain({ key, allowed, needless }: KeyMisses, { when }: Rule): Problem {
-  const [miss, get] = needless[allowed];
+  const [miss, get] = needless[allowed]; // The first one over the limit.
   const often = `${plural(needless.length, 'time')}, and the limit is ${allowed}`;
+  const caption = `Two gets of key ${show(key)}`;
   return {
     title: `Key ${show(key)} reached the store too often`,
     explanation:
@@ -105,13 +106,7 @@ function explain({ key, allowed, needless }: KeyMisses, { when }: Rule): Problem
       `The cache, not the store, should have served the get at operation ${get.invoke.index}.`,
     operations: entriesOf([miss, get]),
     ...blame('needless miss', get, `reached the store ${when}; that happened ${often}`),
-    figures: [
-      labelledCalls(
-        `Two gets of key ${show(key)}`,
-        [miss, 'get from the store'],
-        [get, 'get from the store again'],
-      ),
-    ],
+    figures: [labelledCalls(caption, [miss, 'get from the store'], [get, 'get from the store again'])],
   };
 }
 

@@ -23,7 +23,7 @@ import { overWords } from '../common/blame.ts';
 import { listLogged } from '../common/logs.ts';
 
 /** The time that a participant was in doubt, and the time of its decision by its wall clock. */
-interface Doubt {
+interface Wait {
   readonly node: string;
   readonly ms: number;
   readonly until: number;
@@ -33,14 +33,14 @@ interface Transaction {
   readonly id: number;
   participants: number;
   yesVotes: number;
-  readonly doubts: Doubt[];
+  readonly waits: Wait[];
   /** Whether a participant in doubt made the decision itself. Wall clocks may be too wrong to show that. */
   wasDecidedByParticipant?: true;
   /** When the coordinator came back, if it died before it had decided. */
-  orphanedUntil?: number;
+  coordinatorBackAt?: number;
 }
 
-interface Block extends Doubt {
+interface LongWait extends Wait {
   /** The number of the transaction. */
   readonly value: number;
   readonly limitMs: number;
@@ -49,14 +49,15 @@ interface Block extends Doubt {
 function transactionsIn(logs: CheckContext['logs']): Transaction[] {
   const transactions = new Map<number, Transaction>();
   for (const [node, log] of Object.entries(logs)) {
+    /** The transactions that this node coordinates and has not decided. `started` means that it has restarted. */
     const running = new Set<Transaction>();
     for (const { event, time, transaction: id, vote, participants, inDoubtMs, why } of log) {
       if (event === 'started') {
-        for (const orphan of running) orphan.orphanedUntil = time;
+        for (const orphan of running) orphan.coordinatorBackAt = time;
         running.clear();
       }
       if (typeof id !== 'number') continue;
-      const transaction = transactions.getOrInsert(id, { id, participants: 0, yesVotes: 0, doubts: [] });
+      const transaction = transactions.getOrInsert(id, { id, participants: 0, yesVotes: 0, waits: [] });
       if (event === 'began') running.add(transaction);
       if (event === 'decided') running.delete(transaction);
       if (event === 'voted' && vote === 'yes' && Array.isArray(participants)) {
@@ -64,7 +65,7 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
         transaction.yesVotes++;
       }
       if (typeof inDoubtMs !== 'number') continue;
-      transaction.doubts.push({ node, ms: inDoubtMs, until: time });
+      transaction.waits.push({ node, ms: inDoubtMs, until: time });
       if (typeof why === 'string') transaction.wasDecidedByParticipant = true;
     }
   }
@@ -72,26 +73,21 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
 }
 
 /** The first participant that took too long. Later ones usually waited for the same reason. */
-function findBlocked({ id, yesVotes, doubts }: Transaction, roundMs: number): Block[] {
+function findBlocked({ id, yesVotes, waits }: Transaction, roundMs: number): LongWait[] {
   // A participant that voted yes and logged no time in doubt has crashed.
-  const crashed = Math.max(0, yesVotes - doubts.length);
-  for (const [decidedSooner, doubt] of doubts.toSorted((a, b) => a.ms - b.ms).entries()) {
+  const crashed = Math.max(0, yesVotes - waits.length);
+  for (const [decidedSooner, wait] of waits.toSorted((a, b) => a.ms - b.ms).entries()) {
     const limitMs = roundMs * (1 + crashed + decidedSooner);
-    if (doubt.ms > limitMs) return [{ ...doubt, value: id, limitMs }];
+    if (wait.ms > limitMs) return [{ ...wait, value: id, limitMs }];
   }
   return [];
 }
 
 /** Whether the participants decided where two-phase commit blocks: all had voted yes, and the coordinator was dead. */
-function wasDecidedAlone({
-  participants,
-  yesVotes,
-  doubts,
-  wasDecidedByParticipant,
-  orphanedUntil,
-}: Transaction): boolean {
-  const isOrphan = orphanedUntil !== undefined && yesVotes === participants;
-  return isOrphan && wasDecidedByParticipant === true && doubts.every(({ until }) => until < orphanedUntil);
+function wasDecidedAlone(transaction: Transaction): boolean {
+  const { participants, yesVotes, waits, wasDecidedByParticipant, coordinatorBackAt } = transaction;
+  if (coordinatorBackAt === undefined || yesVotes !== participants) return false;
+  return wasDecidedByParticipant === true && waits.every(({ until }) => until < coordinatorBackAt);
 }
 
 function drawMark(transaction: number, node: string, wrong: Mark): Figure {
@@ -99,7 +95,7 @@ function drawMark(transaction: number, node: string, wrong: Mark): Figure {
   return { shape: 'lanes', title: `Transaction ${transaction} at ${node}`, lanes };
 }
 
-function explain({ node, ms, until, value, limitMs }: Block): Problem {
+function explain({ node, ms, until, value, limitMs }: LongWait): Problem {
   const limit = formatDuration(limitMs);
   const waited = overWords(formatDuration(ms), limit);
   const bar = { from: { logged: until - ms }, to: { logged: until }, label: 'in doubt' };
@@ -116,26 +112,22 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
   };
 }
 
-function uncertainCommits(logs: CheckContext['logs']): Finding {
-  const logged = listLogged(logs, 'committed-while-uncertain');
-  const found = logged.map(({ node, entry }) => ({
+function findEarlyCommits(logs: CheckContext['logs']): Finding {
+  const found = listLogged(logs, 'committed-while-uncertain').map(({ node, entry }) => ({
     node,
     time: entry.time,
     value: Number(entry['transaction']),
   }));
-  return finding('committed too early', found, ({ node, time, value }) => {
-    const sentence = `Transaction ${value} was committed before ${node} knew that all participants had voted yes.`;
-    return {
-      title: `Transaction ${value} was committed too early`,
-      kind: 'commit while uncertain',
-      sentence,
-      explanation: `If the other nodes had crashed, ${node} would have had to block or to abort.`,
-      nodes: [node],
-      figures: [
-        drawMark(value, node, { from: { logged: time }, label: 'is still uncertain, and receives "commit"' }),
-      ],
-    };
-  });
+  return finding('committed too early', found, ({ node, time, value }) => ({
+    title: `Transaction ${value} was committed too early`,
+    kind: 'commit while uncertain',
+    sentence: `Transaction ${value} was committed before ${node} knew that all participants had voted yes.`,
+    explanation: `If the other nodes had crashed, ${node} would have had to block or to abort.`,
+    nodes: [node],
+    figures: [
+      drawMark(value, node, { from: { logged: time }, label: 'is still uncertain, and receives "commit"' }),
+    ],
+  }));
 }
 
 /**
@@ -149,13 +141,13 @@ export function nonBlocking(roundMs: (participants: number) => number): Checker 
     name: 'non-blocking',
     check(_history, { logs }) {
       const transactions = transactionsIn(logs);
-      const judged = transactions.reduce((sum, { doubts }) => sum + doubts.length, 0);
+      const judged = transactions.reduce((sum, { waits }) => sum + waits.length, 0);
       const decidedAlone = transactions.filter(wasDecidedAlone).length;
-      const blocks = transactions.flatMap((transaction) =>
+      const longWaits = transactions.flatMap((transaction) =>
         findBlocked(transaction, roundMs(transaction.participants)),
       );
       const alone = `${plural(decidedAlone, 'transaction')} decided without the coordinator`;
-      const findings = [finding('blocked', blocks, explain), uncertainCommits(logs)];
+      const findings = [finding('blocked', longWaits, explain), findEarlyCommits(logs)];
       const remedy = 'Participants must log "decided" with "inDoubtMs". If they do, run longer.';
       const examined = { judged, what: 'votes to commit', remedy };
       return requireEvidence(

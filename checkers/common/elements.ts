@@ -62,6 +62,7 @@ export class Element {
 export function unexpected(noun: string, element: Element, words: string = show(element.value)): Problem {
   const { value, unexpectedIn: call, begun, failed } = element;
   assert(call !== undefined, 'an unexpected element must come from a call');
+  // The explanation names the operations, and the shorter sentence does not.
   const why = element.whyAbsent(returnOf(call)) ?? '';
   const attempt = failed ?? begun;
   const how = failed === undefined ? 'had not begun' : 'failed';
@@ -86,6 +87,7 @@ export function firstChangeIndex(calls: readonly Call[]): number {
   return changes.reduce((first, call) => Math.min(first, returnOf(call)), Infinity);
 }
 
+/** One `Kind` for each distinct value, created on first use. */
 export class Elements<Kind extends Element> {
   readonly #make: new (value: Json) => Kind;
   readonly #values = new Values();

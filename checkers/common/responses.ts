@@ -2,14 +2,16 @@
  * Compares each successful response with its request. Checkers take a transaction's steps from the response, and a
  * write's key and value from the request. So neither would notice that the system did something else than it was asked.
  *
- * A response with other steps or another key is a violation. Another value may be a legitimate result, such as a
- * revision. So it makes a pass unknown only if most responses to that function echo their requests.
+ * - A response with other steps or another key is a *contradiction*, which is always a violation.
+ * - A response to an update is an *echo* if it has the request's value, and a *mismatch* if it has another value of the
+ *   same shape. A mismatch may be a legitimate result, such as a revision, so at worst it makes a pass unknown.
  */
 import { canonical, equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type History, type Operation } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 
+/** One step of a transaction: `[function, key, value]`. */
 type Step = readonly Json[];
 
 const READING_STEPS = new Set<Json>(['r', 'read', 'rp', 'poll']);
@@ -29,24 +31,26 @@ const UPDATES = [
   'increment',
   'decrement',
 ];
-const SUMMING = ['add', 'increment', 'decrement'];
+const COUNTER_UPDATES = ['add', 'increment', 'decrement'];
 /** Responses that only say "done". Programs in Go fill unused fields with 0 or ''. */
 const ACKNOWLEDGEMENTS: readonly Json[] = [0, '', 'ok', 'OK'];
 /** Fewer responses may equal their requests by chance, as the first sum of a counter does. */
-const REPEATS_MIN = 10;
+const ECHOES_MIN = 10;
 
 const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
 const isStep = (step: Json): boolean => isList(step) && STEPS.has(step[0]);
 const showStep = (steps: readonly Json[], at: number): string =>
   at < steps.length ? show(steps[at]) : 'nothing';
 
+/** A null in the request matches anything, because a client may compute it from what the transaction has read. */
 function matchesStep(asked: Step, got: Json | undefined): boolean {
   if (!isList(got) || asked[0] !== got[0]) return false;
-  if (asked.length > 1 && asked[1] !== null && !equal(asked[1], got[1])) return false;
-  // A client may compute a value from what the transaction read, and so leave it open in the request.
-  if ((asked[2] ?? null) === null || equal(asked[2], got[2]) || READING_STEPS.has(asked[0])) return true;
+  const key = asked[1] ?? null;
+  const value = asked[2] ?? null;
+  if (key !== null && !equal(key, got[1])) return false;
+  if (value === null || equal(value, got[2]) || READING_STEPS.has(asked[0])) return true;
   // A send of Kafka returns `[offset, message]` in place of its message.
-  return asked[0] === 'send' && isList(got[2]) && equal(asked[2], got[2][1]);
+  return asked[0] === 'send' && isList(got[2]) && equal(value, got[2][1]);
 }
 
 /** How a response contradicts the key or the steps of its request. Completes "The response …". */
@@ -59,11 +63,11 @@ export function findContradiction(request: Operation, response: Operation): stri
   let at = 0;
   while (at < asked.length && isList(asked[at]) && matchesStep(asked[at] as Step, got[at])) at++;
   if (at === asked.length && at === got.length) return undefined;
+  // Other lists of lists are not transactions, and may differ. This test comes last because it is rarely needed.
   if (!asked.every(isStep) || !got.every(isStep)) return undefined;
   return `has ${showStep(got, at)} as step ${at + 1}, but the request has ${showStep(asked, at)}`;
 }
 
-/** Whether the response could be meant to repeat the request. */
 function hasSameShape(asked: Json, got: Json): boolean {
   if (isList(asked)) {
     const fits = (item: Json, at: number): boolean => asked[at] === null || hasSameShape(asked[at], item);
@@ -72,6 +76,12 @@ function hasSameShape(asked: Json, got: Json): boolean {
   if (isJsonObject(asked))
     return isJsonObject(got) && equal(Object.keys(asked).sort(), Object.keys(got).sort());
   return asked !== null && typeof asked !== 'boolean' && typeof asked === typeof got;
+}
+
+function isMismatch(asked: Json, got: Json): boolean {
+  if (!hasSameShape(asked, got) || ACKNOWLEDGEMENTS.includes(got)) return false;
+  // The reads of a transaction rightly differ from its request, and `findContradiction` compares its other steps.
+  return !(isList(asked) && asked.every(isStep));
 }
 
 function explain(request: Operation, response: Operation, how: string, remedy = ''): Problem {
@@ -86,91 +96,86 @@ function explain(request: Operation, response: Operation, how: string, remedy = 
   };
 }
 
-/** The responses to one function. */
+/** The responses to one of the `UPDATES`. */
 interface Tally {
-  /** How many equal their requests. */
-  repeats: number;
-  /** How many have another value of the same shape. */
-  changes: number;
-  firstChange?: Problem;
+  echoes: number;
+  mismatches: number;
+  firstMismatch?: Problem;
   firstResponse?: Json;
   /** Whether any response differs from the first. */
-  varies?: boolean;
+  varies: boolean;
 }
 
-/** The request as a response would echo it. Undefined if it has neither a value nor a key to compare. */
-function toComparable(request: Operation): Operation | undefined {
-  if (request.value !== null) return request;
-  if (request.f === 'increment' || request.f === 'decrement') return { ...request, value: 1 };
-  return request.key === undefined ? undefined : request;
+function addToTally(tally: Tally, request: Operation, response: Operation): void {
+  tally.firstResponse ??= response.value;
+  tally.varies ||= !equal(tally.firstResponse, response.value);
+  if (equal(request.value, response.value)) tally.echoes++;
+  else if (isMismatch(request.value, response.value)) {
+    tally.mismatches++;
+    tally.firstMismatch ??= explain(
+      request,
+      response,
+      `has the value ${show(response.value)}, but the request has ${show(request.value)}`,
+      ' If that is a result, such as a revision, record it in an object: {"result": …}.',
+    );
+  }
 }
 
+/** An increment or a decrement without a value has the amount 1. */
+function withDefaultAmount(request: Operation): Operation {
+  const lacksAmount = request.value === null && (request.f === 'increment' || request.f === 'decrement');
+  return lacksAmount ? { ...request, value: 1 } : request;
+}
+
+/** Takes a history in batches, so that it can follow a file that is too long for memory. */
 export class ResponseCheck {
-  /** The latest comparable request of each process. */
+  /** The latest request of each process. */
   readonly #requests: (Operation | undefined)[] = [];
-  readonly #tallies = new Map<string, Tally>(UPDATES.map((f) => [f, { repeats: 0, changes: 0 }]));
+  readonly #tallies = new Map<string, Tally>(
+    UPDATES.map((f) => [f, { echoes: 0, mismatches: 0, varies: false }]),
+  );
   #violation: Problem | undefined;
 
   add(entries: History): void {
-    const requests = this.#requests;
-    for (let at = 0; at < entries.length; at++) {
-      const entry = entries[at];
+    for (const entry of entries) {
       const { type, process } = entry;
       if (typeof process !== 'number') continue;
-      if (type === 'invoke') requests[process] = toComparable(entry);
-      const request = type === 'ok' ? requests[process] : undefined;
-      if (request !== undefined) this.#compare(request, entry);
+      if (type === 'invoke') this.#requests[process] = withDefaultAmount(entry);
+      const request = this.#requests[process];
+      if (type === 'ok' && request !== undefined) this.#compare(request, entry);
     }
   }
 
   #compare(request: Operation, response: Operation): void {
     const how = findContradiction(request, response);
     if (how !== undefined) this.#violation ??= explain(request, response, how);
-    const tally = request.value === null ? undefined : this.#tallies.get(request.f);
-    if (tally === undefined) return;
-    tally.firstResponse ??= response.value;
-    tally.varies ||= !equal(tally.firstResponse, response.value);
-    if (equal(request.value, response.value)) tally.repeats++;
-    else if (hasSameShape(request.value, response.value) && !ACKNOWLEDGEMENTS.includes(response.value)) {
-      if (isList(request.value) && request.value.every(isStep)) return;
-      tally.changes++;
-      tally.firstChange ??= explain(
-        request,
-        response,
-        `has the value ${show(response.value)}, but the request has ${show(request.value)}`,
-        ' If that is a result, such as a revision, record it in an object: {"result": …}.',
-      );
-    }
+    if (request.value === null) return;
+    const tally = this.#tallies.get(request.f);
+    if (tally !== undefined) addToTally(tally, request, response);
   }
 
-  /**
-   * The first update whose responses may be results, such as the new sum of a counter, and a sentence that shows one.
-   * Responses that are all the same, such as a count of 1 row, only say "done".
-   */
-  findResults(): { readonly f: string; readonly example: string } | undefined {
-    for (const [f, { firstChange, varies, changes, repeats }] of this.#tallies) {
-      // A counter that loses its additions also returns the same sum each time, so sums never count as constant.
-      const isConstant = varies !== true && changes + repeats > 1 && !SUMMING.includes(f);
-      if (firstChange !== undefined && !isConstant) return { f, example: firstChange.sentence ?? '' };
-    }
-    return undefined;
-  }
-
+  /** The first contradiction. */
   get violation(): Problem | undefined {
     return this.#violation;
   }
 
-  /** Why the history cannot pass. `shouldRepeat` says whether a function's echoes are more than a coincidence. */
-  findObjection(
-    shouldRepeat: (f: string, repeats: number) => boolean,
-  ): { readonly valid: false | 'unknown'; readonly problem: Problem } | undefined {
-    if (this.#violation !== undefined) return { valid: false, problem: this.#violation };
-    for (const [f, { repeats, changes, firstChange }] of this.#tallies) {
-      const mostlyRepeats = changes <= Math.max(1, repeats);
-      if (firstChange !== undefined && mostlyRepeats && shouldRepeat(f, repeats))
-        return { valid: 'unknown', problem: firstChange };
+  /** The first update whose mismatches may be results, such as the sums of a counter, and a sentence that shows one. */
+  findResults(): { readonly f: string; readonly example: string } | undefined {
+    for (const [f, { firstMismatch, varies, mismatches, echoes }] of this.#tallies) {
+      if (firstMismatch === undefined) continue;
+      // A constant response, such as a count of 1 row, only says "done". But a counter may be losing its additions.
+      const isConstant = !varies && mismatches + echoes > 1;
+      if (!isConstant || COUNTER_UPDATES.includes(f)) return { f, example: firstMismatch.sentence ?? '' };
     }
     return undefined;
+  }
+
+  /** The first mismatch of each update whose responses are mostly echoes, and so are unlikely to be results. */
+  *mismatchesAmongEchoes(): Generator<{ readonly f: string; readonly problem: Problem }> {
+    for (const [f, { echoes, mismatches, firstMismatch }] of this.#tallies) {
+      const usuallyEchoes = echoes >= ECHOES_MIN && echoes >= mismatches;
+      if (firstMismatch !== undefined && usuallyEchoes) yield { f, problem: firstMismatch };
+    }
   }
 }
 
@@ -192,11 +197,9 @@ export function compareResponses(verdict: Verdict, history: History): Verdict {
   if (verdict.valid === false) return verdict;
   const check = new ResponseCheck();
   check.add(history);
-  // A search makes thousands of short runs, and in some of them a few results equal their requests by chance.
-  const objection = check.findObjection(
-    (f, repeats) => repeats >= REPEATS_MIN && !mayBeRevisions(history, f),
-  );
-  if (objection === undefined) return verdict;
-  const { valid, problem } = objection;
+  const problem =
+    check.violation ?? check.mismatchesAmongEchoes().find(({ f }) => !mayBeRevisions(history, f))?.problem;
+  if (problem === undefined) return verdict;
+  const valid = check.violation === undefined ? 'unknown' : false;
   return { ...verdict, valid, summary: problem.explanation, problems: [problem] };
 }

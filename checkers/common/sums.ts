@@ -49,12 +49,16 @@ const valueOf = (read: Answered | Decimal): Decimal =>
   typeof read === 'object' ? asDecimal(read.completion.value) : read;
 const durationOf = (call: Call): number => lastTimeOf(call) - call.invoke.time;
 
-/** The least and the most that some of these additions add. */
-const rangeOf = (adds: readonly Addition[]): Decimal[] =>
-  [-1, 1].map((sign) => totalOf(adds.filter(({ amount }) => sign * compare(amount, 0) > 0)));
+/** The least and the most that any subset of these additions adds. */
+const rangeOf = (adds: readonly Addition[]): [least: Decimal, most: Decimal] => [
+  totalOf(adds.filter(({ amount }) => compare(amount, 0) < 0)),
+  totalOf(adds.filter(({ amount }) => compare(amount, 0) > 0)),
+];
 
-const didAdd = (adds: readonly Addition[]): string => `added ${totalOf(adds)}`;
-const mayAdd = (adds: readonly Addition[]): string => `may have added ${rangeOf(adds).join(' to ')}`;
+const describeCertain = (adds: readonly Addition[]): string =>
+  `${plural(adds.length, 'operation')} added ${totalOf(adds)}`;
+const describePossible = (adds: readonly Addition[]): string =>
+  `${plural(adds.length, 'operation')} may have added ${rangeOf(adds).join(' to ')}`;
 
 /** @param start a read that ended before `read` began, or the initial value */
 export function tallyOf(read: Answered, start: Answered | Decimal, adds: readonly Addition[]): Tally {
@@ -83,7 +87,7 @@ export function brokenBound({ read, least, most }: Tally): string | undefined {
 /** The additions that best explain a sum that is too high, the likeliest first. */
 function findSuspects({ certain, possible, failed }: Tally, lastRight: Answered | undefined): Addition[] {
   const durations = new Float64Array(certain.map(durationOf)).sort();
-  const medianNs = durations.at((durations.length - 1) >> 1) ?? 0;
+  const medianNs = durations.at(Math.floor((durations.length - 1) / 2)) ?? 0;
   const isRecent = (add: Addition): boolean =>
     (add.completion?.index ?? Infinity) > (lastRight?.invoke.index ?? -1);
   const mayBeResent = (add: Addition): boolean =>
@@ -107,16 +111,15 @@ function suspectWords(add: Addition): string {
 }
 
 /** One bar for the certain additions that are not drawn, and one for the possible ones. */
-function otherLane({ read, certain, possible }: Tally, named: readonly Addition[]): Lane[] {
+function drawOtherAdditions({ read, certain, possible }: Tally, named: readonly Addition[]): Lane[] {
   const bar = (adds: readonly Addition[], words: (rest: readonly Addition[]) => string): Mark[] => {
     const rest = adds.filter((add) => !named.includes(add));
     if (rest.length === 0) return [];
     const lastEnd = rest.reduce((last, add) => Math.max(last, lastTimeOf(add)), 0);
     const to = Math.min(read.completion.time, lastEnd);
-    const label = `${plural(rest.length, 'operation')} ${words(rest)}`;
-    return [{ from: rest[0].invoke.time, to, label, look: 'state' }];
+    return [{ from: rest[0].invoke.time, to, label: words(rest), look: 'state' }];
   };
-  const marks = [...bar(certain, didAdd), ...bar(possible, mayAdd)];
+  const marks = [...bar(certain, describeCertain), ...bar(possible, describePossible)];
   return marks.length === 0 ? [] : [{ name: 'others', marks }];
 }
 
@@ -137,10 +140,9 @@ export function explainSum(
   const origin = isDecimal(start)
     ? `The counter began at ${start}`
     : `An earlier read returned ${valueOf(start)}`;
-  const changes = [
-    ...(certain.length === 0 ? [] : [`${plural(certain.length, 'operation')} ${didAdd(certain)}`]),
-    ...(possible.length === 0 ? [] : [`${plural(possible.length, 'operation')} ${mayAdd(possible)}`]),
-  ];
+  const changes: string[] = [];
+  if (certain.length > 0) changes.push(describeCertain(certain));
+  if (possible.length > 0) changes.push(describePossible(possible));
   const title = `${origin}. Then ${changes.join(', and ') || 'nothing was added'}.`;
   const twice =
     suspects.length === 0
@@ -149,6 +151,6 @@ export function explainSum(
   return {
     explanation: `${title} But the read at operation ${read.invoke.index} returned ${valueOf(read)}.${twice}`,
     operations: entriesOf(calls),
-    figures: [{ shape: 'lanes', title, lanes: [...otherLane(tally, named), ...lanes] }],
+    figures: [{ shape: 'lanes', title, lanes: [...drawOtherAdditions(tally, named), ...lanes] }],
   };
 }

@@ -71,14 +71,13 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
       const jobCalls = callsByJob(history);
       const mayForget = makeMayForget(jobCalls, jobsKept);
       const found = jobCalls.flatMap((calls) => judge(calls, jobs, mayForget) ?? []);
-      const ended = jobCalls.filter((calls) => endsIn(calls).length > 0).length;
+      const outcomes = jobCalls.map(outcomeReadsIn);
+      const ended = outcomes.filter((reads) => reads.length > 0).length;
       // A cancelled job has no result that could be wrong.
-      const judged = jobCalls.filter((calls) =>
-        endsIn(calls).some((read) => resultOf(read).state !== 'cancelled'),
-      );
+      const judged = outcomes.filter((reads) => reads.some((read) => resultOf(read).state !== 'cancelled'));
       const open = jobCalls.filter(isOpen).length;
       const logged = new Map((found.length === 0 ? [] : jobsIn(logs)).map((job) => [job.id as Json, job]));
-      const explain = (each: Found): Problem => problemOf(each, logged.get(each.value));
+      const explain = (each: Found): Problem => explainFlaw(each, logged.get(each.value));
       const findings = findingsByKind(Object.keys(TITLES), found, explain);
       return requireEvidence({
         ...verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open }),
@@ -98,26 +97,21 @@ export function callsByJob(history: History): Call[][] {
   return [...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values()];
 }
 
-function resultOf({ completion }: Answered): Result {
-  return completion.value as Result;
-}
+const resultOf = ({ completion }: Answered): Result => completion.value as Result;
+const hasOutput = (read: Answered): boolean => (resultOf(read).parts ?? []).length > 0;
 
 /** The reads that show how the job ended. */
-function endsIn(calls: readonly Call[]): Answered[] {
+function outcomeReadsIn(calls: readonly Call[]): Answered[] {
   return answered(calls, 'result').filter((read) => resultOf(read).state !== 'unknown' || hasOutput(read));
 }
 
 /** Whether the job may have been accepted, and no later read has shown its outcome. */
 function isOpen(calls: readonly Call[]): boolean {
-  if (submissionIn(calls) === undefined || endsIn(calls).length > 0) return false;
+  if (submissionIn(calls) === undefined || outcomeReadsIn(calls).length > 0) return false;
   const acceptedAt = acceptanceIn(calls)?.completion?.index;
   // A submission without a response can start its job at any time, even after a read that did not find it.
   if (acceptedAt === undefined) return callsOf(calls, 'result').at(-1)?.completion?.type !== 'ok';
   return answered(calls, 'result').every(({ invoke }) => invoke.index < acceptedAt);
-}
-
-function hasOutput(read: Answered): boolean {
-  return (resultOf(read).parts ?? []).length > 0;
 }
 
 /** A job may be forgotten if more than `jobsKept` jobs can have ended between its submission and the end of a read. */
@@ -126,10 +120,13 @@ function makeMayForget(jobCalls: readonly (readonly Call[])[], jobsKept: number)
     .flatMap((calls) => submissionIn(calls)?.invoke.index ?? [])
     .sort((a, b) => a - b);
   const ended = jobCalls
-    .flatMap((calls) => endsIn(calls).at(0)?.completion.index ?? [])
+    .flatMap((calls) => outcomeReadsIn(calls).at(0)?.completion.index ?? [])
     .sort((a, b) => a - b);
-  return (submit, read) =>
-    lowerBound(submitted, read.completion.index) - lowerBound(ended, submit.invoke.index) > jobsKept;
+  return (submit, read) => {
+    const submittedBeforeRead = lowerBound(submitted, read.completion.index);
+    const endedBeforeSubmit = lowerBound(ended, submit.invoke.index);
+    return submittedBeforeRead - endedBeforeSubmit > jobsKept;
+  };
 }
 
 function submissionIn(calls: readonly Call[]): Call | undefined {
@@ -146,10 +143,10 @@ function judge(
   mayForget: MayForget,
 ): Found | undefined {
   const value = calls[0].invoke.key ?? null;
-  const ends = endsIn(calls);
+  const outcomes = outcomeReadsIn(calls);
   const submit = submissionIn(calls);
   /** The first call to show that the system has the job. */
-  const proof = acceptanceIn(calls) ?? ends.at(0);
+  const proof = acceptanceIn(calls) ?? outcomes.at(0);
   if (proof?.completion === undefined) return undefined;
   if (submit === undefined) {
     const explanation = 'The job has a result, although no submission can have succeeded.';
@@ -163,35 +160,37 @@ function judge(
   const job = jobs[submission.name];
   const mayBeCancelled = callsOf(calls, 'cancel').some(({ completion }) => completion?.type !== 'fail');
   const mustHaveOutput = (): boolean =>
-    ends.length > 0 ? hasOutput(ends[0]) : !mayBeCancelled && runSequentially(submission, job) !== undefined;
-  // The system may forget an old job, but not its output.
-  const deniesJob = (read: Answered): boolean =>
-    resultOf(read).state === 'unknown' &&
-    (!mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput()));
+    outcomes.length > 0
+      ? hasOutput(outcomes[0])
+      : !mayBeCancelled && runSequentially(submission, job) !== undefined;
+  const deniesJob = (read: Answered): boolean => {
+    if (resultOf(read).state !== 'unknown') return false;
+    // The system may forget an old job, but not its output.
+    return !mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput());
+  };
   const provenAt = proof.completion.index;
-  const denial = answered(calls, 'result').findLast(
-    (read) => read.invoke.index > provenAt && deniesJob(read),
-  );
+  const laterReads = answered(calls, 'result').filter(({ invoke }) => invoke.index > provenAt);
+  const denial = laterReads.findLast(deniesJob);
   if (denial !== undefined) {
     const explanation = 'The system accepted the job, and later had no record of it.';
     return { kind: 'lost', explanation, value, calls: [proof, denial] };
   }
-  if (ends.length === 0) return undefined;
-  const first = resultOf(ends[0]);
+  if (outcomes.length === 0) return undefined;
+  const first = resultOf(outcomes[0]);
   const flaw = first.state === 'cancelled' && mayBeCancelled ? undefined : findFlaw(first, submission, job);
-  if (flaw !== undefined) return { ...flaw, value, calls: [submit, ends[0]] };
-  const changed = ends.find((read) => !isSame(resultOf(read), first));
+  if (flaw !== undefined) return { ...flaw, value, calls: [submit, outcomes[0]] };
+  const changed = outcomes.find((read) => !isSameResult(resultOf(read), first));
   const explanation = 'The result changed after the job had ended.';
-  return changed && { kind: 'committed twice', explanation, value, calls: [ends[0], changed] };
+  return changed && { kind: 'committed twice', explanation, value, calls: [outcomes[0], changed] };
 }
 
 /** Only the parts are left of a forgotten job. */
-function isSame(a: Result, b: Result): boolean {
+function isSameResult(a: Result, b: Result): boolean {
   return a.state === 'unknown' || b.state === 'unknown' ? equal(a.parts ?? [], b.parts ?? []) : equal(a, b);
 }
 
 /** `job` has the job's stages and attempts, if the logs show them. */
-function problemOf(
+function explainFlaw(
   { kind, value, explanation, calls, mismatch, partition }: Found,
   job: Job | undefined,
 ): Problem {
@@ -204,7 +203,7 @@ function problemOf(
     kind: `job ${TITLES[kind]}`,
     sentence: `${name} ${SENTENCES[kind]}.`,
     ...(mismatch && { mismatch }),
-    // Only a second commit dates the flaw. Otherwise any attempt up to the last read may have caused it.
+    // A flaw names a partition if that was committed twice. Any other flaw may date from any time up to the last read.
     ...(partition === undefined && { window: [calls[0].invoke.time, lastTimeOf(calls[calls.length - 1])] }),
     figures: [labelledCalls(name, ...labelled)],
     ...(job === undefined ? { culprit: calls[calls.length - 1].invoke.index } : drawJob(job, partition)),

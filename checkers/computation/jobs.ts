@@ -137,7 +137,7 @@ export class JobBook {
     const { name, parents } = entry;
     if (!hasCounts(entry, 'stage', 'stageAttempt', 'tasks') || typeof name !== 'string') return undefined;
     const job = this.#advanceJob(id, entry.time);
-    const stage = enterStage(job, entry);
+    const stage = getOrAddStage(job, entry);
     stage.plan = { name, tasks: entry.tasks, parents: Array.isArray(parents) ? parents.filter(isCount) : [] };
     return { kind: 'stage', job, stage };
   }
@@ -148,8 +148,10 @@ export class JobBook {
     if (typeof worker !== 'string' || !isOneOf(ATTEMPT_STATES, state)) return undefined;
     const { stageAttempt, attempt: number } = entry;
     const job = this.#advanceJob(id, entry.time);
-    const stage = enterStage(job, entry);
-    const task = enterTask(stage, entry.task);
+    const stage = getOrAddStage(job, entry);
+    const task = stage.tasks.getOrInsertComputed(entry.task, () => {
+      return { stage: stage.number, number: entry.task, attempts: [], committedTwice: false };
+    });
     let attempt = task.attempts.findLast(
       (known) => known.stageAttempt === stageAttempt && known.number === number,
     );
@@ -159,11 +161,13 @@ export class JobBook {
       attempt = { ...begun, stageAttempt, number, worker, state, isBackup: backup === true };
       task.attempts.push(attempt);
     }
+    // An attempt that loses its output later keeps the time at which it ended.
     if (attempt.state === 'running' || state === 'committed') attempt.to = job.to;
     attempt.state = state;
     if (typeof why === 'string') attempt.why = why;
     else delete attempt.why;
     updateWinner(stage, task, attempt);
+    if (state !== 'discarded') stage.to = Math.max(stage.to, attempt.to);
     return { kind: 'attempt', job, stage, task, attempt };
   }
 
@@ -177,7 +181,7 @@ export class JobBook {
   }
 }
 
-function enterStage(
+function getOrAddStage(
   job: Job,
   { stage: number, stageAttempt }: Record<'stage' | 'stageAttempt', number>,
 ): Stage {
@@ -188,21 +192,16 @@ function enterStage(
   return stage;
 }
 
-function enterTask({ number: stage, tasks }: Stage, number: number): Task {
-  return tasks.getOrInsertComputed(number, () => ({ stage, number, attempts: [], committedTwice: false }));
-}
-
 function updateWinner(stage: Stage, task: Task, attempt: Attempt): void {
   const winner = stage.winners.get(task.number);
   // A master can die before it logs a loss. So an attempt after a restart means that the earlier output is gone.
-  if (winner === attempt || (winner !== undefined && winner.restarts < attempt.restarts))
-    stage.winners.delete(task.number);
+  const predatesRestart = winner !== undefined && winner.restarts < attempt.restarts;
+  if (winner === attempt || predatesRestart) stage.winners.delete(task.number);
   if (attempt.state === 'committed') {
     attempt.hasCommitted = true;
     task.committedTwice ||= stage.winners.has(task.number);
     stage.winners.set(task.number, attempt);
   }
-  if (attempt.state !== 'discarded') stage.to = Math.max(stage.to, attempt.to);
 }
 
 function endRunningAttempts(job: Job, end: Pick<Attempt, 'state' | 'why'>): void {

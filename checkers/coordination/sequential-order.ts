@@ -12,7 +12,7 @@ import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
-import { sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
+import { sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 import { askedName } from './session-facts.ts';
@@ -46,6 +46,8 @@ function listCreations(calls: readonly Call[]): Creation[] {
     return [{ call, name, number, zxid, invoked: invoke.index, returned: completion.index }];
   });
 }
+
+const labelCreation = ({ call, name }: Creation): Labelled => [call, `create → ${name}`];
 
 /** Rule 1. */
 function findUnnumbered(creations: readonly Creation[]): Sketch[] {
@@ -96,11 +98,7 @@ function orderProblem(earlier: Creation, later: Creation, earlierHow: string, la
     operations: entriesOf([earlier.call, later.call]),
     kind: 'sequential nodes out of order',
     sentence: `Node ${earlier.name} was ${earlierHow}, and ${later.name} ${laterHow}, which is out of order.`,
-    ...sketchCalls(
-      'The assigned node names',
-      [later.call, `create → ${later.name}`],
-      [[earlier.call, `create → ${earlier.name}`]],
-    ),
+    ...sketchCalls('The assigned node names', labelCreation(later), [labelCreation(earlier)]),
   };
 }
 
@@ -135,7 +133,9 @@ function findMissingChildren(calls: readonly Call[], creations: readonly Creatio
   });
 }
 
-function missingProblem({ call, name }: Creation, list: Call): Sketch {
+function missingProblem(creation: Creation, list: Call): Sketch {
+  const { call, name } = creation;
+  const labelledList: Labelled = [list, `list without ${name}`];
   return {
     title: `The sequential node ${name} is missing`,
     explanation:
@@ -144,11 +144,7 @@ function missingProblem({ call, name }: Creation, list: Call): Sketch {
     operations: entriesOf([call, list]),
     kind: 'sequential node missing',
     sentence: `${subjectOf(list, 'a list')} missed ${name}, which had been created ${earlierWords(call, list)}.`,
-    ...sketchCalls(
-      'The node, and the list that missed it',
-      [list, `list without ${name}`],
-      [[call, `create → ${name}`]],
-    ),
+    ...sketchCalls('The node, and the list that missed it', labelledList, [labelCreation(creation)]),
   };
 }
 

@@ -95,43 +95,41 @@ function showsSessionEnd(call: Call): boolean {
   return invoke.f === 'close' || answerOf(call)['expired'] === true;
 }
 
-/** Collects sessions from operations, which must come in order of invocation. A process's sessions do not overlap. */
-class Sessions {
-  readonly all = new Map<string, Session>();
-  /** The last session of each process. */
-  readonly #latest = new Map<Operation['process'], Session>();
+function createSession(name: string, call: Call): Session {
+  return {
+    name,
+    process: call.invoke.process,
+    since: call.completion?.time ?? call.invoke.time,
+    guaranteedUntil: 0,
+    guarantee: call,
+    lastListedAt: 0,
+    closeRequestedAt: Infinity,
+    end: undefined,
+    successesAfterEnd: [],
+    brokenGuarantee: undefined,
+    expiryDeadline: Infinity,
+  };
+}
 
-  add(call: Call): void {
-    const { invoke, completion } = call;
+/** The calls must come in order of invocation. A call that names no session belongs to its process's latest one. */
+function collectSessions(calls: readonly Call[]): Map<string, Session> {
+  const sessions = new Map<string, Session>();
+  const latest = new Map<Operation['process'], Session>();
+  for (const call of calls) {
+    const { f, process, time } = call.invoke;
     const name = sessionNameIn(call);
-    const ended = showsSessionEnd(call);
-    const session = name === undefined ? this.#latest.get(invoke.process) : this.#named(name, call);
-    if (session === undefined) return;
-    if (invoke.f === 'close' && completion?.type !== 'fail') {
-      session.closeRequestedAt = Math.min(session.closeRequestedAt, invoke.time);
-    }
-    if (ended) recordEnd(session, call);
+    const session =
+      name === undefined
+        ? latest.get(process)
+        : sessions.getOrInsertComputed(name, () => createSession(name, call));
+    if (session === undefined) continue;
+    latest.set(process, session);
+    if (f === 'close' && call.completion?.type !== 'fail')
+      session.closeRequestedAt = Math.min(session.closeRequestedAt, time);
+    if (showsSessionEnd(call)) recordEnd(session, call);
     else if (name !== undefined) recordSuccess(session, call);
   }
-
-  #named(name: string, call: Call): Session {
-    const { process, time } = call.invoke;
-    const session = this.all.getOrInsertComputed(name, () => ({
-      name,
-      process,
-      since: call.completion?.time ?? time,
-      guaranteedUntil: 0,
-      guarantee: call,
-      lastListedAt: 0,
-      closeRequestedAt: Infinity,
-      end: undefined,
-      successesAfterEnd: [],
-      brokenGuarantee: undefined,
-      expiryDeadline: Infinity,
-    }));
-    this.#latest.set(process, session);
-    return session;
-  }
+  return sessions;
 }
 
 function recordSuccess(session: Session, call: Call): void {
@@ -192,10 +190,11 @@ function directoryOf(calls: readonly Call[], sessions: ReadonlyMap<string, Sessi
   const lists: Listing[] = [];
   for (const call of calls) {
     const { invoke, completion } = call;
-    const name = call.invoke.f === 'register' ? askedName(call.invoke) : undefined;
+    const name = invoke.f === 'register' ? askedName(invoke) : undefined;
     if (name !== undefined && completion?.type !== 'fail') {
       addTo(attempts, name, call);
-      const session = sessions.get(sessionNameIn(call) ?? '');
+      const sessionName = sessionNameIn(call);
+      const session = sessionName === undefined ? undefined : sessions.get(sessionName);
       if (session !== undefined) registrations.push({ call, name, session });
     }
     if (invoke.f === 'list' && completion?.type === 'ok') {
@@ -208,21 +207,20 @@ function directoryOf(calls: readonly Call[], sessions: ReadonlyMap<string, Sessi
 /** @param goneWithinMs time after the last fault and its client's last activity by which a session must be over */
 export function collectSessionFacts(history: History, goneWithinMs: number): SessionFacts {
   const calls = pairCalls(history);
-  const sessions = new Sessions();
-  for (const call of calls) sessions.add(call);
-  const goneWithin = goneWithinMs * NANOS_PER_MS;
+  const sessions = collectSessions(calls);
+  const goneWithinNs = goneWithinMs * NANOS_PER_MS;
   const faultsOver = history.findLast(isNemesisAction)?.time ?? 0;
-  const silences = silencesOf(calls, faultsOver, goneWithin);
-  for (const session of sessions.all.values()) {
+  const silences = silencesOf(calls, faultsOver, goneWithinNs);
+  for (const session of sessions.values()) {
     const silence = silences.get(session.process)?.find(({ from }) => from >= session.since);
-    if (silence !== undefined) session.expiryDeadline = silence.from + goneWithin;
+    if (silence !== undefined) session.expiryDeadline = silence.from + goneWithinNs;
   }
-  const directories = byKey(calls).map((keyCalls) => directoryOf(keyCalls, sessions.all));
+  const directories = byKey(calls).map((keyCalls) => directoryOf(keyCalls, sessions));
   for (const { invoked, nodes } of directories.flatMap(({ lists }) => lists)) {
     for (const node of nodes) {
-      const session = sessions.all.get(node.session);
+      const session = sessions.get(node.session);
       if (session !== undefined) session.lastListedAt = Math.max(session.lastListedAt, invoked.time);
     }
   }
-  return { sessions: sessions.all, directories };
+  return { sessions, directories };
 }

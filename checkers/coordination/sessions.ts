@@ -44,9 +44,9 @@ const VOCABULARY: Vocabulary = {
 };
 
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(3)} ms`;
-const indexOf = ({ call }: End): number => call.completion?.index ?? Infinity;
+const reportedAt = ({ call }: End): number => call.completion?.index ?? Infinity;
 
-/** A node certainly exists until its session's guarantee ends or its client closes it, or as long as lists show it. */
+/** A node lives as long as its session, which is proved by a guarantee that no `close` cut short, or by a list. */
 const existsUntil = ({ session }: Registration): number =>
   Math.max(Math.min(session.guaranteedUntil, session.closeRequestedAt), session.lastListedAt);
 const existsFrom = ({ call }: Registration): number => call.completion?.time ?? Infinity;
@@ -64,51 +64,47 @@ const labelEnd = ({ call, closed }: End): Labelled => [call, closed ? 'close' : 
 const labelList = (name: string, { call }: Listing): Labelled => [call, `list with "${name}"`];
 
 /** Rule 1. */
-function findEarlyExpiry(session: Session): Sketch[] {
-  const { brokenGuarantee: early, end: over, name, process } = session;
-  if (early === undefined || over === undefined) return [];
-  const at = over.call.completion?.time ?? 0;
-  return [
-    {
-      title: `Session ${name} expired too early`,
-      explanation:
-        `Process ${process} was guaranteed that session ${name} would last at least until ${ms(early.until)}. ` +
-        `At ${ms(at)} it learned that the session had expired.`,
-      operations: entriesOf([early.call, over.call]),
-      window: [Math.min(early.call.invoke.time, at), Math.max(lastTimeOf(early.call), at)],
-      kind: 'session expired early',
-      sentence:
-        `Session ${name} expired at least ${spanWords(early.until - at)} earlier ` +
-        `than process ${process} was guaranteed.`,
-      ...sketchCalls(
-        'The guaranteed lifetime and the actual end of the session',
-        labelEnd(over),
-        [[early.call, early.call.invoke.f]],
-        [sessionLane(session, 'guaranteed lifetime', session.since, early.until)],
-      ),
-    },
-  ];
+function findEarlyExpiry(session: Session): Sketch | undefined {
+  const { brokenGuarantee: guarantee, end, name, process } = session;
+  if (guarantee === undefined || end === undefined) return undefined;
+  const at = end.call.completion?.time ?? 0;
+  return {
+    title: `Session ${name} expired too early`,
+    explanation:
+      `Process ${process} was guaranteed that session ${name} would last at least until ${ms(guarantee.until)}. ` +
+      `At ${ms(at)} it learned that the session had expired.`,
+    operations: entriesOf([guarantee.call, end.call]),
+    window: [Math.min(guarantee.call.invoke.time, at), Math.max(lastTimeOf(guarantee.call), at)],
+    kind: 'session expired early',
+    sentence:
+      `Session ${name} expired at least ${spanWords(guarantee.until - at)} earlier ` +
+      `than process ${process} was guaranteed.`,
+    ...sketchCalls(
+      'The guaranteed lifetime and the actual end of the session',
+      labelEnd(end),
+      [[guarantee.call, guarantee.call.invoke.f]],
+      [sessionLane(session, 'guaranteed lifetime', session.since, guarantee.until)],
+    ),
+  };
 }
 
 /** Rule 2. */
-function findUseAfterEnd({ successesAfterEnd, end: over, name, process }: Session): Sketch[] {
+function findUseAfterEnd({ successesAfterEnd, end, name, process }: Session): Sketch | undefined {
   const late = successesAfterEnd.at(0);
-  if (over === undefined || late === undefined) return [];
-  const how = over.closed ? 'was closed' : 'had expired';
-  return [
-    {
-      title: `An operation succeeded in session ${name} after its end`,
-      explanation:
-        `Process ${process} learned that session ${name} ${how}. ` +
-        `Afterwards an operation, ${late.invoke.f}, succeeded in it.`,
-      operations: entriesOf([over.call, late]),
-      kind: 'session used after its end',
-      sentence:
-        `${subjectOf(late)} succeeded in session ${name}, ` +
-        `which had ended ${earlierWords(over.call, late)}.`,
-      ...sketchCalls(`The end of session ${name}`, [late, `${late.invoke.f} succeeded`], [labelEnd(over)]),
-    },
-  ];
+  if (end === undefined || late === undefined) return undefined;
+  const how = end.closed ? 'was closed' : 'had expired';
+  return {
+    title: `An operation succeeded in session ${name} after its end`,
+    explanation:
+      `Process ${process} learned that session ${name} ${how}. ` +
+      `Afterwards an operation, ${late.invoke.f}, succeeded in it.`,
+    operations: entriesOf([end.call, late]),
+    kind: 'session used after its end',
+    sentence:
+      `${subjectOf(late)} succeeded in session ${name}, ` +
+      `which had ended ${earlierWords(end.call, late)}.`,
+    ...sketchCalls(`The end of session ${name}`, [late, `${late.invoke.f} succeeded`], [labelEnd(end)]),
+  };
 }
 
 /** Rules 4 and 5, and nodes that no client can have registered. */
@@ -116,7 +112,7 @@ function findWronglyListed(directory: Directory, sessions: SessionFacts['session
   return directory.lists.flatMap((list) =>
     list.nodes.flatMap((node) => {
       const session = sessions.get(node.session);
-      if (session?.end !== undefined && indexOf(session.end) < list.invoked.index)
+      if (session?.end !== undefined && reportedAt(session.end) < list.invoked.index)
         return [explainListedAfterEnd(node, session, session.end, list)];
       if (session !== undefined && session.expiryDeadline < list.invoked.time)
         return [explainUnexpired(node, session, list)];
@@ -138,20 +134,20 @@ function mayBeRegistered(
   );
 }
 
-function explainListedAfterEnd({ name }: Listed, session: Session, over: End, list: Listing): Sketch {
-  const how = over.closed ? 'closed' : 'found expired';
+function explainListedAfterEnd({ name }: Listed, session: Session, end: End, list: Listing): Sketch {
+  const how = end.closed ? 'closed' : 'found expired';
   const { process } = list.invoked;
   return {
     title: `${name} of session ${session.name} was listed after the end of the session`,
     explanation:
       `Session ${session.name} of process ${session.process} was ${how}. Afterwards process ${process} listed ` +
       `${nameOf('directory', list.invoked)} and found "${name}" of that session.`,
-    operations: entriesOf([over.call, list.call]),
+    operations: entriesOf([end.call, list.call]),
     kind: 'node outlived its session',
     sentence:
       `${subjectOf(list.call)} still showed "${name}" of session ${session.name}, ` +
-      `which was ${how} ${earlierWords(over.call, list.call)}.`,
-    ...sketchCalls(`The end of session ${session.name}`, labelList(name, list), [labelEnd(over)]),
+      `which was ${how} ${earlierWords(end.call, list.call)}.`,
+    ...sketchCalls(`The end of session ${session.name}`, labelList(name, list), [labelEnd(end)]),
   };
 }
 
@@ -204,11 +200,11 @@ function findMissingNodes({ registrations, lists }: Directory): Sketch[] {
     return existing
       .filter((registration) => existsUntil(registration) >= completed.time)
       .filter(({ session, name }) => !shown.has(`${session.name} ${name}`))
-      .map((registration) => missingProblem(registration, list));
+      .map((registration) => explainMissing(registration, list));
   });
 }
 
-function missingProblem(registration: Registration, list: Listing): Sketch {
+function explainMissing(registration: Registration, list: Listing): Sketch {
   const { name, session, call } = registration;
   const directory = nameOf('directory', list.invoked);
   return {
@@ -253,14 +249,14 @@ function findSharedNames({ registrations }: Directory): Sketch[] {
     let longest = first;
     for (const next of later) {
       const overlaps = Math.min(existsUntil(longest), existsUntil(next)) > existsFrom(next);
-      if (overlaps && longest.session !== next.session) problems.push(sharedProblem(longest, next));
+      if (overlaps && longest.session !== next.session) problems.push(explainSharedName(longest, next));
       if (existsUntil(next) > existsUntil(longest)) longest = next;
     }
   }
   return problems;
 }
 
-function sharedProblem(first: Registration, second: Registration): Sketch {
+function explainSharedName(first: Registration, second: Registration): Sketch {
   const directory = nameOf('directory', second.call.invoke);
   const from = existsFrom(second);
   const to = Math.min(existsUntil(first), existsUntil(second));
@@ -291,12 +287,12 @@ function check(history: History, goneWithinMs: number): Verdict {
   const allSessions = [...sessions.values()];
   const lists = sum(directories.map((directory) => directory.lists.length));
   const registered = sum(directories.map(({ registrations }) => registrations.length));
-  const used = directories.filter(({ registrations }) => registrations.length > 0);
-  const judged = sum(used.map((directory) => directory.lists.length));
+  const nonEmpty = directories.filter(({ registrations }) => registrations.length > 0);
+  const judged = sum(nonEmpty.map((directory) => directory.lists.length));
   const over = allSessions.filter(({ end }) => end !== undefined).length;
   const problems = [
-    ...allSessions.flatMap(findEarlyExpiry),
-    ...allSessions.flatMap(findUseAfterEnd),
+    ...allSessions.flatMap((session) => findEarlyExpiry(session) ?? []),
+    ...allSessions.flatMap((session) => findUseAfterEnd(session) ?? []),
     ...directories.flatMap((directory) => [
       ...findWronglyListed(directory, sessions),
       ...findMissingNodes(directory),

@@ -38,7 +38,8 @@ const VOCABULARY: Vocabulary = {
     watch: (result) => isJsonObject(result) && isJsonObject(result['seen']) && isJsonObject(result['event']),
   },
 };
-const NO_EVENT = 'no-event';
+/** The version of a node that does not exist: one before its first. */
+const NO_NODE = -1;
 
 /** The time limits that a system guarantees for its watches, in milliseconds. */
 export interface WatchBounds {
@@ -71,24 +72,23 @@ interface NodeHistory {
   readonly known: readonly Change[];
 }
 
-/** A node that does not exist counts as being one version before its first. */
-function changeIn(value: Json | undefined, call: Call): Change[] {
-  if (!isJsonObject(value)) return [];
-  const version = value['version'] ?? -1;
+function changeIn(value: Json | undefined, call: Call): Change | undefined {
+  if (!isJsonObject(value)) return undefined;
+  const version = value['version'] ?? NO_NODE;
   const zxid = value['zxid'] ?? 0;
-  return typeof version === 'number' && typeof zxid === 'number' ? [{ version, zxid, call }] : [];
+  return typeof version === 'number' && typeof zxid === 'number' ? { version, zxid, call } : undefined;
 }
 
 function nodeHistoryOf(calls: readonly Call[]): NodeHistory {
   const done = calls.filter(({ completion }) => completion?.type === 'ok');
   const acknowledged = done
     .filter(({ invoke: { f } }) => f === 'set')
-    .flatMap((call) => changeIn(call.completion?.value, call));
+    .flatMap((call) => changeIn(call.completion?.value, call) ?? []);
   const notifications = done
     .filter(({ invoke: { f } }) => f === 'watch')
     .flatMap((call): Notification[] => {
-      const seen = changeIn(answerOf(call)['seen'], call).at(0);
-      const event = changeIn(answerOf(call)['event'], call).at(0);
+      const seen = changeIn(answerOf(call)['seen'], call);
+      const event = changeIn(answerOf(call)['event'], call);
       return seen === undefined || event === undefined ? [] : [{ call, seen, event }];
     });
   const known = [...acknowledged, ...notifications.flatMap(({ seen, event }) => [seen, event])];
@@ -96,8 +96,8 @@ function nodeHistoryOf(calls: readonly Call[]): NodeHistory {
 }
 
 const describeChange = ({ version, zxid }: Pick<Change, 'version' | 'zxid'>): string =>
-  version < 0 ? 'no node' : `version ${version} (zxid ${zxid})`;
-const versionOf = ({ version }: Change): string => (version < 0 ? 'no node' : `version ${version}`);
+  version <= NO_NODE ? 'no node' : `version ${version} (zxid ${zxid})`;
+const versionOf = ({ version }: Change): string => (version <= NO_NODE ? 'no node' : `version ${version}`);
 const labelled = (change: Change, describe = versionOf): Labelled => [
   change.call,
   `${change.call.invoke.f} → ${describe(change)}`,
@@ -107,8 +107,9 @@ const labelled = (change: Change, describe = versionOf): Labelled => [
 function findContradictions({ known }: NodeHistory): Sketch[] {
   return known.slice(1).flatMap((later, position) => {
     const earlier = known[position];
-    const same = earlier.zxid === later.zxid;
-    if (same ? earlier.version === later.version : earlier.version < later.version) return [];
+    const isSameChange = earlier.zxid === later.zxid;
+    const isConsistent = isSameChange ? earlier.version === later.version : earlier.version < later.version;
+    if (isConsistent) return [];
     const node = nameOf('node', later.call.invoke);
     return {
       title: `The changes of ${node} contradict each other`,
@@ -139,10 +140,7 @@ function findWrongEvents({ notifications, known }: NodeHistory): Sketch[] {
         `Process ${process} watched ${node}, found ${describeChange(seen)}, ` +
         `and was notified of ${describeChange(event)}.` +
         skipped.map((change) => ` But ${describeChange(change)} came in between.`).join(''),
-      operations: entriesOf([
-        ...skipped.map((change) => change.call).filter((other) => other !== call),
-        call,
-      ]),
+      operations: entriesOf([...new Set([...skipped.map((change) => change.call), call])]),
       kind: isLater ? 'watch skipped a change' : 'watch repeated a change',
       sentence:
         `${subjectOf(call)} read ${versionOf(seen)} and was notified of ${versionOf(event)}, ` +
@@ -219,37 +217,33 @@ function findInventedChanges({ calls, acknowledged, notifications }: NodeHistory
 function findLostWatches(
   { calls, acknowledged }: NodeHistory,
   recoveredNs: number,
-  limitNs: number,
+  toldWithinNs: number,
 ): Sketch[] {
   const changes = acknowledged.toSorted((a, b) => a.call.invoke.time - b.call.invoke.time);
   /** For each i, the change that ends first among `changes[i]` and all that begin later. */
-  const soonest: Change[] = [];
-  for (const change of changes.toReversed()) {
-    const before = soonest.at(-1);
-    const sooner = before !== undefined && endOf(before) < endOf(change);
-    soonest.push(sooner ? before : change);
-  }
-  soonest.reverse();
+  const firstToEnd = [...changes];
+  for (let at = changes.length - 2; at >= 0; at--)
+    if (endOf(firstToEnd[at + 1]) < endOf(changes[at])) firstToEnd[at] = firstToEnd[at + 1];
   const begun = changes.map(({ call }) => call.invoke.time);
   return calls.flatMap((call) => {
     const { invoke, completion } = call;
     if (!gaveUp(call) || invoke.time < recoveredNs || completion === undefined) return [];
     // The change must begin after the watch was certainly set, and end early enough for a notification.
-    const change = soonest.at(lowerBound(begun, invoke.time + limitNs));
-    const wasDue = change !== undefined && endOf(change) + limitNs <= completion.time;
-    return wasDue ? [lostProblem(call, change)] : [];
+    const change = firstToEnd.at(lowerBound(begun, invoke.time + toldWithinNs));
+    const wasDue = change !== undefined && endOf(change) + toldWithinNs <= completion.time;
+    return wasDue ? [explainLostWatch(call, change)] : [];
   });
 }
 
 const endOf = ({ call }: Change): number => call.completion?.time ?? Infinity;
 
 function gaveUp({ invoke, completion }: Call): boolean {
-  return invoke.f === 'watch' && completion?.type === 'fail' && completion.error === NO_EVENT;
+  return invoke.f === 'watch' && completion?.type === 'fail' && completion.error === 'no-event';
 }
 
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(0)} ms`;
 
-function lostProblem(watch: Call, change: Change): Sketch {
+function explainLostWatch(watch: Call, change: Change): Sketch {
   const { invoke, completion } = watch;
   const node = nameOf('node', invoke);
   const until = completion?.time ?? Infinity;

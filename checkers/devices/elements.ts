@@ -1,6 +1,6 @@
 /**
- * Finds the unique numbers that devices have wrong: missing, repeated, unexpected or in another order. A state has
- * hundreds of them, so a problem names only the wrong ones, with a table of the devices that have them.
+ * Each write adds a unique number to a state that all devices share. This file finds the numbers that devices have
+ * wrong: missing, repeated, unexpected or in another order. A problem names only those, because a state has hundreds.
  */
 import type { Json } from '../../harness/base/json.ts';
 import { capitalized, formatList, listFew } from '../../harness/base/words.ts';
@@ -17,8 +17,11 @@ export function indexWrites({ writes }: DeviceHistory): Map<Json, Call> {
   return new Map(writes.map((write) => [write.invoke.value, write]));
 }
 
-const describeTimes = (count: number): string => ['missing', 'once', 'twice'].at(count) ?? `${count} times`;
-const countIn = ({ items }: Read, value: Json): number => items.filter((item) => item === value).length;
+function describeCount({ items }: Read, value: Json): string {
+  const count = items.filter((item) => item === value).length;
+  return ['missing', 'once', 'twice'].at(count) ?? `${count} times`;
+}
+
 const listValues = (values: readonly Json[]): string => listFew(values.map(show), 5);
 export const listDevices = (reads: readonly Read[]): string =>
   formatList([...new Set(reads.map(({ device }) => device))]);
@@ -40,31 +43,28 @@ function collectFlaws(reads: readonly Read[], find: (read: Read) => readonly Jso
 
 /** `app-1 has`, `app-1 and app-2 have`. */
 function conjugate({ reads }: Flaw, singular: string, plural: string): string {
-  return `${listDevices(reads)} ${reads.every(({ device }) => device === reads[0].device) ? singular : plural}`;
+  const isOneDevice = reads.every(({ device }) => device === reads[0].device);
+  return `${listDevices(reads)} ${isOneDevice ? singular : plural}`;
 }
 
 function explain(
-  run: DeviceHistory,
+  history: DeviceHistory,
   { reads, values }: Flaw,
   kind: string,
   sentence: string,
   explanation: string,
 ): Problem {
-  const writes = indexWrites(run);
-  const shown = [...reads, ...run.last.filter(({ device }) => !reads.some((read) => read.device === device))];
+  const writes = indexWrites(history);
+  const otherReads = history.last.filter(({ device }) => !reads.some((read) => read.device === device));
   const rows = values.slice(0, ROWS_MAX).map((value): Cell[] => {
     const write = writes.get(value);
-    const counts = shown.map((read) => describeTimes(countIn(read, value)));
     const origin = write === undefined ? ['no device', ''] : [nodeOf(write) ?? '', { at: write.invoke.time }];
-    return [
-      show(value),
-      ...origin,
-      ...counts.map((words, at) => (at < reads.length ? { wrong: words } : words)),
-    ];
+    const wrongCounts = reads.map((read) => ({ wrong: describeCount(read, value) }));
+    return [show(value), ...origin, ...wrongCounts, ...otherReads.map((read) => describeCount(read, value))];
   });
   const first = writes.get(values[0]);
   const writer = first && nodeOf(first);
-  const columns = ['value', 'written on', 'at', ...shown.map(({ device }) => device)];
+  const columns = ['value', 'written on', 'at', ...[...reads, ...otherReads].map(({ device }) => device)];
   return {
     title: `${capitalized(kind)} ${show(values[0])} on ${listDevices(reads)}`,
     kind,
@@ -78,7 +78,7 @@ function explain(
 }
 
 export function findRepeated(
-  run: DeviceHistory,
+  history: DeviceHistory,
   reads: readonly Read[],
   noun: string,
   rule: string,
@@ -87,46 +87,46 @@ export function findRepeated(
     [...Map.groupBy(items, (item) => item)].flatMap(([item, { length }]) => (length > 1 ? [item] : []));
   return collectFlaws(reads, find).map((flaw) => {
     const sentence = `${conjugate(flaw, 'has', 'have')} ${listValues(flaw.values)} more than once.`;
-    return explain(run, flaw, `duplicate ${noun}`, sentence, `No client writes a value twice. ${rule}`);
+    return explain(history, flaw, `duplicate ${noun}`, sentence, `No client writes a value twice. ${rule}`);
   });
 }
 
-export function findUnexpected(run: DeviceHistory, reads: readonly Read[], noun: string): Problem[] {
-  const writes = indexWrites(run);
+export function findUnexpected(history: DeviceHistory, reads: readonly Read[], noun: string): Problem[] {
+  const writes = indexWrites(history);
   const isUnexpected = (item: Json): boolean =>
     !writes.has(item) || writes.get(item)?.completion?.type === 'fail';
   return collectFlaws(reads, ({ items }) => items.filter(isUnexpected)).map((flaw) => {
     const sentence = `${conjugate(flaw, 'has', 'have')} ${listValues(flaw.values)}, which no device has accepted.`;
     const explanation = 'Such a value was never written, or was refused.';
-    return explain(run, flaw, `unexpected ${noun}`, sentence, explanation);
+    return explain(history, flaw, `unexpected ${noun}`, sentence, explanation);
   });
 }
 
 /**
- * The writes that must reach every device. An acknowledged write is excused only if its device restarted, and it may
- * have been nowhere but in that device's memory. A write that has left its process is due even if unacknowledged.
+ * The writes that must reach every device: those that another device, or their own after a restart, has shown, and
+ * those that were acknowledged. Without `survivesRestart`, a restart may lose an acknowledged write that is not shared.
  */
-export function listDue(run: DeviceHistory, survivesRestart: boolean): Call[] {
-  const writes = indexWrites(run);
-  const seenByOtherProcess = new Set<Call>();
-  for (const { device, items, invoke } of run.reads) {
-    const restart = findStart(run, device, invoke.index);
+export function listDue(history: DeviceHistory, survivesRestart: boolean): Call[] {
+  const writes = indexWrites(history);
+  const shared = new Set<Call>();
+  for (const { device, items, invoke } of history.reads) {
+    const restart = findStart(history, device, invoke.index);
     for (const write of items.flatMap((item) => writes.get(item) ?? [])) {
       const precedesRestart = (write.completion?.index ?? Infinity) < restart;
-      if (nodeOf(write) !== device || precedesRestart) seenByOtherProcess.add(write);
+      if (nodeOf(write) !== device || precedesRestart) shared.add(write);
     }
   }
-  return run.writes.filter((write) => {
+  return history.writes.filter((write) => {
     const { type } = write.completion ?? {};
-    if (seenByOtherProcess.has(write)) return type !== 'fail';
-    const hasRestartedSince = findStart(run, nodeOf(write)) > write.invoke.index;
+    if (shared.has(write)) return type !== 'fail';
+    const hasRestartedSince = findStart(history, nodeOf(write)) > write.invoke.index;
     return type === 'ok' && (survivesRestart || !hasRestartedSince);
   });
 }
 
 /** @param listOwed the writes that this last read must have */
 export function findMissing(
-  run: DeviceHistory,
+  history: DeviceHistory,
   noun: string,
   listOwed: (read: Read) => readonly Call[],
 ): Problem[] {
@@ -136,23 +136,23 @@ export function findMissing(
       .map(({ invoke }) => invoke.value)
       .filter((value) => !present.has(value));
   };
-  const writes = indexWrites(run);
+  const writes = indexWrites(history);
   const explanation =
     'The run healed all faults, and waited for settleMs. Raise that option if devices take longer to reconnect.';
-  return collectFlaws(run.last, find).map((flaw) => {
+  return collectFlaws(history.last, find).map((flaw) => {
     const writers = flaw.values.flatMap((value) => writes.get(value)?.completion?.node ?? []);
     const origin = writers.length > 0 ? `, from ${listFew(writers)}` : '';
     const sentence = `${conjugate(flaw, 'lacks', 'lack')} ${listValues(flaw.values)}${origin}.`;
-    return explain(run, flaw, `missing ${noun}`, sentence, explanation);
+    return explain(history, flaw, `missing ${noun}`, sentence, explanation);
   });
 }
 
 export function showOrder(
-  run: DeviceHistory,
+  history: DeviceHistory,
   reads: readonly Read[],
   values: readonly Json[],
 ): Partial<Problem> {
-  const writes = indexWrites(run);
+  const writes = indexWrites(history);
   const rows = reads.flatMap(({ device, items }) =>
     values
       .map((value) => items.indexOf(value))
@@ -170,7 +170,7 @@ export function showOrder(
 
 /** The first two values that both reads have, but in another order. A repeated value counts where it comes first. */
 export function findSwap(
-  run: DeviceHistory,
+  history: DeviceHistory,
   read: Read,
   other: Read,
   explanation: string,
@@ -190,16 +190,16 @@ export function findSwap(
       kind: 'different order',
       sentence: `${read.device} has ${a} before ${b}, but ${other.device} has ${b} before ${a}.`,
       explanation,
-      ...showOrder(run, [read, other], [left[place], right[place]]),
+      ...showOrder(history, [read, other], [left[place], right[place]]),
     },
   ];
 }
 
-export function findSilence(run: DeviceHistory, device: string): string | undefined {
+export function findSilence(history: DeviceHistory, device: string): string | undefined {
   const foreign = new Set(
-    run.writes.filter((write) => nodeOf(write) !== device).map(({ invoke }) => invoke.value),
+    history.writes.filter((write) => nodeOf(write) !== device).map(({ invoke }) => invoke.value),
   );
-  const hasHeard = run.reads.some(
+  const hasHeard = history.reads.some(
     (read) => read.device === device && read.items.some((item) => foreign.has(item)),
   );
   return hasHeard ? undefined : 'never showed a value from another device';

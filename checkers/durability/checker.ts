@@ -25,14 +25,14 @@ import { addKeyMoves, type Damage, type Locator } from '../placement/key-moves.t
 import { blame, labelledCalls } from '../common/blame.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import { Elements, elementsIn, returnOf, unexpected } from '../common/elements.ts';
-import { finding, verdictOn } from '../common/findings.ts';
+import { finding, findingsByKind, verdictOn } from '../common/findings.ts';
 import { workloadChecker, type WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { stepsIn } from '../isolation/recorder.ts';
 import { findRegisterLosses, valueOf } from './register.ts';
 import { findSiblingLosses } from './siblings.ts';
 import { judgeFinalReads } from './transactions.ts';
-import { examinedWrites, explain, isRead, Value, type Loss, type LossFound, type Read } from './values.ts';
+import { examinedWrites, explain, isRead, Value, type Read } from './values.ts';
 import { commonestError } from '../standard/errors.ts';
 import { showElements } from '../common/excerpt.ts';
 
@@ -57,23 +57,24 @@ function listShown(read: Read, siblings: boolean): readonly Json[] {
 }
 
 /** Judges the operations on one key. Reads that begin before the history index `lastFault` may miss values. */
-function judge(calls: readonly Call[], options: DurabilityOptions, lastFault: number): Verdict {
+function judgeKey(calls: readonly Call[], options: DurabilityOptions, lastFault: number): Verdict {
   const { siblings = false, mayMiss = false } = options;
   const values = new Elements(Value);
   for (const call of calls) if (call.invoke.f !== 'read') values.of(valueOf(call)).attempt(call);
   const reads = calls.filter(isRead);
-  const repeated = reads.flatMap((read) => {
+  const repeated: { readonly value: Json; readonly read: Read }[] = [];
+  for (const read of reads) {
     const shown = listShown(read, siblings).map((value) => values.of(value));
     for (const value of shown) value.appear(read);
     const twice = shown.find((value, at) => shown.indexOf(value) !== at);
-    return twice === undefined ? [] : [{ value: twice.value, read }];
-  });
+    if (twice !== undefined) repeated.push({ value: twice.value, read });
+  }
+  // A delete counts as a write of null.
   const written = values.all().filter(({ value }) => value !== null);
   const last = reads.findLast(({ invoke }) => invoke.index > lastFault);
   const findLosses = siblings ? findSiblingLosses : findRegisterLosses;
   const isMiss = mayMiss && last?.completion.value === null;
   const losses = last === undefined || isMiss ? [] : findLosses(calls, values, last);
-  const lossesOf = (kind: Loss): readonly LossFound[] => losses.filter((loss) => loss.kind === kind);
   const neverWritten = written.filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   const { tested = [], unread = [] } = Object.groupBy(
     calls.filter((call) => !isMiss && call.invoke.f !== 'read' && returnOf(call) < Infinity),
@@ -82,10 +83,8 @@ function judge(calls: readonly Call[], options: DurabilityOptions, lastFault: nu
   return verdictOn(
     `${plural(written.length, 'value')}, ${plural(reads.length, 'read')}`,
     [
-      finding('lost', lossesOf('lost'), explain),
-      finding('stale', lossesOf('stale'), explain),
-      finding('resurrected', lossesOf('resurrected'), explain),
-      finding('duplicated', repeated, duplicated),
+      ...findingsByKind(['lost', 'stale', 'resurrected'], losses, explain),
+      finding('duplicated', repeated, explainDuplicate),
       finding('unexpected', neverWritten, (value) => unexpected('Value', value)),
     ],
     { reads: reads.length, unread: unread.length },
@@ -93,7 +92,7 @@ function judge(calls: readonly Call[], options: DurabilityOptions, lastFault: nu
   );
 }
 
-function duplicated({ value, read }: { readonly value: Json; readonly read: Read }): Problem {
+function explainDuplicate({ value, read }: { readonly value: Json; readonly read: Read }): Problem {
   const label = `read → ${showElements(read.completion.value, [value])}`;
   return {
     title: `Value ${show(value)} was duplicated`,
@@ -105,9 +104,7 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
   };
 }
 
-function findLastFault(history: History): number {
-  return history.findLast(isNemesisAction)?.index ?? -1;
-}
+const findLastFault = (history: History): number => history.findLast(isNemesisAction)?.index ?? -1;
 
 /** Whether the last read of some key has returned a value. All entries of a cache may have expired by then. */
 function endsWithHit(history: History): boolean {
@@ -146,7 +143,7 @@ function checkKeys(
     functions: ['write', 'delete', 'read'],
     harmless,
     judge(calls) {
-      const keyVerdict = judge(calls, options, lastFault);
+      const keyVerdict = judgeKey(calls, options, lastFault);
       for (const { kind = '' } of keyVerdict.problems) damages.push({ key: getKey(calls[0]) ?? null, kind });
       unread += Number(keyVerdict.details?.['unread']);
       return keyVerdict;
@@ -183,9 +180,9 @@ function checkTransactions(history: History, context: CheckContext, ignored: rea
  * `txn`.
  */
 export function durability(options: DurabilityOptions = {}): WorkloadChecker & Named<'durability'> {
-  const ignoring = (harmless: readonly string[]): WorkloadChecker => ({
+  const checkerIgnoring = (harmless: readonly string[]): WorkloadChecker => ({
     name,
-    ignoring: (...more) => ignoring([...harmless, ...more]),
+    ignoring: (...more) => checkerIgnoring([...harmless, ...more]),
     ...(options.mayMiss === true && { applies: endsWithHit }),
     check(history, context) {
       const verdict =
@@ -196,5 +193,5 @@ export function durability(options: DurabilityOptions = {}): WorkloadChecker & N
     },
   });
   // The operation `copies` changes nothing. Only the checker `convergence` reads it.
-  return ignoring(['copies']);
+  return checkerIgnoring(['copies']);
 }

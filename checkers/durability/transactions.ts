@@ -79,17 +79,19 @@ function collectKeys(calls: readonly Call[]): Key[] {
   for (const call of calls) {
     const { invoke, completion } = call;
     const isCommitted = completion?.type === 'ok';
-    const touched = stepsOf(isCommitted ? completion : invoke).map(([f, name, value = null]) => {
+    const touched: Key[] = [];
+    for (const [f, name, value = null] of stepsOf(isCommitted ? completion : invoke)) {
       // Operations with different `key` fields use different objects, so their keys must not mix.
       const id = canonical([invoke.key ?? null, name]);
       const key = keys.getOrInsertComputed(id, () => ({ name, isList: false, writes: [] }));
       if (!READS.has(f)) addWrite(key, f, { call, value });
       key.latest = { call, value };
-      return key;
-    });
+      touched.push(key);
+    }
     if (!isCommitted) continue;
     for (const key of touched) {
-      if (key.latest !== undefined && key.writes.at(-1)?.call !== call) key.lastRead = key.latest;
+      const isReadOnly = key.writes.at(-1)?.call !== call;
+      if (key.latest !== undefined && isReadOnly) key.lastRead = key.latest;
     }
   }
   return [...keys.values()];
@@ -121,12 +123,8 @@ function judgeKey(
     returnOf(call) < read.call.invoke.index ? 'due' : 'unread',
   );
   const lost = key.isList ? findMissingAppends(read, due) : findReplacingWrite(read, due, key.writes);
-  return {
-    name,
-    tested: due.length,
-    unread,
-    losses: lost.map(({ call, value }) => ({ call, value, key, read })),
-  };
+  const losses = lost.map(({ call, value }) => ({ call, value, key, read }));
+  return { name, tested: due.length, unread, losses };
 }
 
 function findMissingAppends({ call, value }: Access, due: readonly Write[]): readonly Write[] {
@@ -151,6 +149,7 @@ function findReplacingWrite(read: Access, due: readonly Write[], writes: readonl
     const wasUndone = completion?.type === 'fail' && completion.index < read.call.invoke.index;
     return !wasUndone && equal(value, read.value);
   });
+  // The initial value has no sources, so any acknowledged write has replaced it.
   if (sources.every(({ call }) => returnOf(call) < newest.call.invoke.index)) return [newest];
   // If the value was written twice, or is also the initial one, it may have come back.
   if (sources.length > 1 || read.value === null) return [];

@@ -92,8 +92,9 @@ function* findGaps(
   // In sorted order, because an event that comes late is not lost.
   for (const at of [...positions.keys()].sort((a, b) => positions[a] - positions[b])) {
     const position = positions[at];
+    // The test before the search keeps the usual case linear.
     const rank = known[next] === position ? next : lowerBound(known, position, next);
-    if (known[rank] !== position) continue;
+    if (known[rank] !== position) continue; // The event is repeated, too early, invented or in conflict.
     if (rank > next) {
       const lost = changes[next];
       const lostOnlyDeletes = changes.slice(next, rank).every(({ id }) => id === null);
@@ -137,11 +138,11 @@ function findSilence(
 ): string | undefined {
   const finals = new Map(polls.filter(isFinal).map((poll) => [poll.invoke.key, poll]));
   if (finals.size === 0) return 'No final poll succeeded';
-  const unheard = calls.findLast(
+  const failedFinal = calls.findLast(
     (call) => call.invoke.f === 'poll' && isFinal(call) && !finals.has(call.invoke.key),
   );
-  if (unheard !== undefined)
-    return `No final poll of a subscriber on ${nodeOf(unheard) ?? 'one node'} succeeded`;
+  if (failedFinal !== undefined)
+    return `No final poll of a subscriber on ${nodeOf(failedFinal) ?? 'one node'} succeeded`;
   const newest = acknowledged.reduce((most, { position }) => Math.max(most, position), -Infinity);
   for (const poll of finals.values()) {
     const reached = subscribers.get(`${readPoll(poll).subscription}/0`)?.positions.at(-1) ?? -Infinity;
@@ -155,23 +156,29 @@ function findSilence(
   return `No subscriber got ${formatCount(unseen)} of ${plural(acknowledged.length, 'acknowledged write')}`;
 }
 
-function judge(calls: readonly Call[]): Verdict {
-  const changes = new Changes(calls.filter(({ invoke: { f } }) => f === 'upsert' || f === 'remove'));
-  const polls = succeeded(calls, 'poll').filter(({ completion }) => completion.value !== null);
+/** By `<subscription>/<subscriber>`. */
+function collectSubscribers(polls: readonly Call[]): Map<string, Subscriber> {
   const subscribers = new Map<string, Subscriber>();
-  let judged = 0;
   for (const poll of polls) {
     const { subscription, from, events } = readPoll(poll);
-    judged += events.length;
     for (const event of events) {
-      changes.observe(event, poll);
+      const [position] = event;
       const id = `${subscription}/${subscriberOf(event)}`;
       const subscriber = subscribers.getOrInsertComputed(id, () => ({ from, positions: [], polls: [] }));
-      subscriber.positions.push(event[0]);
+      subscriber.positions.push(position);
       subscriber.polls.push(poll);
     }
   }
-  const certain = changes.sorted().filter(({ position }) => position < changes.firstConflict);
+  return subscribers;
+}
+
+function judge(calls: readonly Call[]): Verdict {
+  const changes = new Changes(calls.filter(({ invoke: { f } }) => f === 'upsert' || f === 'remove'));
+  const polls = succeeded(calls, 'poll').filter(({ completion }) => completion.value !== null);
+  for (const poll of polls) for (const event of readPoll(poll).events) changes.observe(event, poll);
+  const subscribers = collectSubscribers(polls);
+  const judged = polls.reduce((sum, poll) => sum + readPoll(poll).events.length, 0);
+  const certain = changes.listBeforeFirstConflict();
   const known = certain.map(({ position }) => position);
   const found = [...subscribers.values()].flatMap((each) => [
     ...findDisorder(each),

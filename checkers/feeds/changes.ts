@@ -49,7 +49,7 @@ export class Changes {
    * The lowest position about which two responses contradict each other, or Infinity. From there on, positions are
    * unreliable, and gaps would only be consequences of that conflict.
    */
-  firstConflict = Infinity;
+  #firstConflict = Infinity;
   readonly #byPosition = new Map<number, Change>();
   readonly #byId = new Map<Change['id'], Change>();
   /** The upserts that did not fail, by id. */
@@ -71,8 +71,10 @@ export class Changes {
     this.#addAcknowledged();
   }
 
-  sorted(): Change[] {
-    return [...this.#byPosition.values()].sort((a, b) => a.position - b.position);
+  /** In order of position. */
+  listBeforeFirstConflict(): Change[] {
+    const reliable = [...this.#byPosition.values()].filter(({ position }) => position < this.#firstConflict);
+    return reliable.sort((a, b) => a.position - b.position);
   }
 
   /** Compares an event of a poll with the writes. Polls must come in the order of their responses. */
@@ -101,7 +103,7 @@ export class Changes {
     else if (canHaveCaused(removes.at(-1), change)) {
       removes.pop();
       this.#add(change);
-    } else if (change.position < this.firstConflict) {
+    } else if (change.position < this.#firstConflict) {
       // A delete has no id. So after a conflict, it could be an acknowledged delete under another position.
       this.#reportInvented(change);
     }
@@ -121,7 +123,7 @@ export class Changes {
       const before = findGreatest(call.invoke.index);
       const rival = this.#byPosition.get(position);
       if (before !== undefined && position <= before.position) {
-        this.firstConflict = Math.min(this.firstConflict, position);
+        this.#firstConflict = Math.min(this.#firstConflict, position);
         const when = earlierWords(before.call, call);
         this.anomalies.push({
           kind: 'position decreased',
@@ -144,8 +146,8 @@ export class Changes {
   /** Once two nodes count differently, every later position conflicts too. Only a new lowest one is reported. */
   #reportConflict(change: Change, rival: Change): void {
     const lowest = Math.min(change.position, rival.position);
-    if (lowest >= this.firstConflict) return;
-    this.firstConflict = lowest;
+    if (lowest >= this.#firstConflict) return;
+    this.#firstConflict = lowest;
     const describe = (side: Change): string => `${describeChange(side)} at position ${side.position}`;
     this.anomalies.push({
       kind: 'position conflict',

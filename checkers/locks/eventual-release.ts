@@ -84,14 +84,16 @@ const seconds = (nanos: number): string => `${(nanos / NANOS_PER_MS / 1000).toFi
 const lockOf = ({ invoke: { key = null } }: Call): string => canonical(key);
 
 /** Draws the wait below the last grant before it. The real holder may be a client that never got its response. */
-function lanesOf({ calls, from, to }: Streak, grants: readonly Call[] = []): Lane[] {
+function lanesOf({ calls, from, to }: Streak, grants: readonly Call[]): Lane[] {
   const waiting: Lane = {
     name: 'clients',
     marks: [
       { from, to, label: `${plural(calls.length, 'attempt')} in ${spanWords(to - from)}`, look: 'wrong' },
     ],
   };
-  const last = grants.findLast(({ invoke }) => invoke.index < calls[0].invoke.index);
+  const [first] = calls;
+  const lock = lockOf(first);
+  const last = grants.findLast((grant) => grant.invoke.index < first.invoke.index && lockOf(grant) === lock);
   if (last === undefined) return [waiting];
   return [
     { name: nameProcessLane(last.invoke.process), marks: [callMark(last, false, 'last known grant')] },
@@ -99,20 +101,8 @@ function lanesOf({ calls, from, to }: Streak, grants: readonly Call[] = []): Lan
   ];
 }
 
-function lostLocks(history: History, streaks: readonly Streak[], withinMs: number): Problem[] {
-  if (streaks.length === 0) return [];
-  const granted = pairCalls(history).filter((call) => asksForLock(call.invoke) && isGrant(call));
-  const grants = Map.groupBy(granted, lockOf);
-  return streaks.map((streak) => {
-    const lanes = lanesOf(streak, grants.get(lockOf(streak.calls[0])));
-    return {
-      ...lostLock(streak, withinMs),
-      figures: [{ shape: 'lanes', title: 'Waiting for the lock', lanes }],
-    };
-  });
-}
-
-function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
+function explainLostLock(streak: Streak, grants: readonly Call[], withinMs: number): Problem {
+  const { calls, from, to } = streak;
   const lock = nameOf('lock', calls[0].invoke);
   const limit = spanWords(withinMs * NANOS_PER_MS);
   const last = calls.at(-1);
@@ -132,6 +122,7 @@ function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
     sentence:
       `No client got the lock for ${overWords(spanWords(to - from), limit)}, though no fault was active. ` +
       `A crashed holder must lose it within ${limit}.`,
+    figures: [{ shape: 'lanes', title: 'Waiting for the lock', lanes: lanesOf(streak, grants) }],
   };
 }
 
@@ -140,17 +131,18 @@ function check(history: History, withinMs: number): Verdict {
   const locks = acquiresOf(callsAfterFaults(history)).map((calls) => summarizeAttempts(calls, end));
   const waits = locks.map(({ longest }) => longest);
   const tooLong = waits.filter((wait) => durationOf(wait) > withinMs * NANOS_PER_MS);
-  const problems = lostLocks(history, tooLong, withinMs);
-  const undecided = locks.filter(({ granted }) => granted === 0).length;
+  const grants = pairCalls(history).filter((call) => asksForLock(call.invoke) && isGrant(call));
+  const problems = tooLong.map((streak) => explainLostLock(streak, grants, withinMs));
+  const neverGranted = locks.filter(({ granted }) => granted === 0).length;
   const longestNs = Math.max(0, ...waits.map(durationOf));
   const allowed = seconds(withinMs * NANOS_PER_MS);
   const longest = `${seconds(longestNs)} of ${allowed}`;
   const summary = `${locks.length} locks requested after the faults: the longest wait was ${longest}.`;
   const details = { locks: locks.length, longestMs: longestNs / NANOS_PER_MS };
   const valid = problems.length === 0;
-  if (!valid || undecided === 0)
+  if (!valid || neverGranted === 0)
     return examinedBy(VOCABULARY, history, locks.length, { valid, summary, problems, details });
-  const explanation = `${undecided} locks were not granted, but clients did not try long enough for a verdict.`;
+  const explanation = `${neverGranted} locks were not granted, but clients did not try long enough for a verdict.`;
   return { valid: 'unknown', summary, problems: [{ title: 'Not tried long enough', explanation }], details };
 }
 

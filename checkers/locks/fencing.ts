@@ -14,7 +14,7 @@
  * It does not matter whether two holders overlap. With fencing they may.
  */
 import type { Json } from '../../harness/base/json.ts';
-import type { Checker } from '../../harness/history/checker.ts';
+import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { RESOURCE_RESULTS, listResources, type Effect, type ResourceHistory } from './effects.ts';
@@ -64,7 +64,7 @@ function findTokenViolations(grants: readonly Grant[]): (readonly [Grant, Grant]
   const greatestExclusive = trackGreatest(exclusive, ({ token }) => token);
   for (const grant of grants.toSorted((a, b) => a.invoked - b.invoked)) {
     // A reader's token need only exceed those of writers.
-    const before = (grant.shared ? greatestExclusive : greatest)(grant.invoked);
+    const before = grant.shared ? greatestExclusive(grant.invoked) : greatest(grant.invoked);
     const sameToken = owners.get(grant.token);
     if (before !== undefined && before.token >= grant.token) found.push([before, grant]);
     else if (sameToken !== undefined && !(sameToken.shared && grant.shared)) found.push([sameToken, grant]);
@@ -73,7 +73,7 @@ function findTokenViolations(grants: readonly Grant[]): (readonly [Grant, Grant]
   return found;
 }
 
-function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
+function explainTokens([earlier, later]: readonly [Grant, Grant]): Sketch {
   const lock = nameOf('lock', later.call.invoke);
   const first = earlier.call.invoke.process;
   const second = later.call.invoke.process;
@@ -100,7 +100,7 @@ function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
 }
 
 /** Accepted writes whose token is lower than that of an earlier write, each with the earlier write. */
-function staleWrites({ effects }: ResourceHistory): (readonly [Effect, Effect])[] {
+function findStaleWrites({ effects }: ResourceHistory): (readonly [Effect, Effect])[] {
   const found: (readonly [Effect, Effect])[] = [];
   let greatest: Effect | undefined;
   for (const effect of effects) {
@@ -111,39 +111,40 @@ function staleWrites({ effects }: ResourceHistory): (readonly [Effect, Effect])[
   return found;
 }
 
-function staleWriteProblem([newer, older]: readonly [Effect, Effect], drawWrites: DrawWrites): Sketch {
-  const isLost = older.base < newer.version && newer.version < older.version;
-  const resource = nameOf('resource', older.call.invoke);
+function explainStaleWrite([newer, stale]: readonly [Effect, Effect], drawWrites: DrawWrites): Sketch {
+  // The stale write was computed from a version before the write with the newer token, and came after it.
+  const isLost = stale.base < newer.version && newer.version < stale.version;
+  const resource = nameOf('resource', stale.call.invoke);
   const named = ({ id, token, version }: Effect): string =>
     `the write of item ${id} with token ${token ?? 'none'} (version ${version})`;
   return {
-    title: `A write with token ${older.token ?? 'none'} was accepted after token ${newer.token ?? 'none'}`,
+    title: `A write with token ${stale.token ?? 'none'} was accepted after token ${newer.token ?? 'none'}`,
     explanation:
-      `At ${resource}, ${named(newer)} was accepted, and after it ${named(older)}. The holder of the lower token ` +
+      `At ${resource}, ${named(newer)} was accepted, and after it ${named(stale)}. The holder of the lower token ` +
       'had already lost the lock to another client, so its write should have been rejected.',
-    operations: entriesOf([newer.call, older.call]),
+    operations: entriesOf([newer.call, stale.call]),
     kind: 'write with an old fencing token',
     sentence:
-      `The resource accepted a write with the old token ${older.token} after one with token ${newer.token}` +
+      `The resource accepted a write with the old token ${stale.token} after one with token ${newer.token}` +
       `${isLost ? ', and so overwrote that write' : ''}.`,
-    culprit: older.call.invoke.index,
-    mismatch: { expected: `a token of at least ${newer.token}`, got: `token ${older.token}` },
+    culprit: stale.call.invoke.index,
+    mismatch: { expected: `a token of at least ${newer.token}`, got: `token ${stale.token}` },
     draw: () =>
       drawWrites({
         title: 'The holders, and the tokens that the resource accepted',
-        writes: [isLost ? [newer, 'lost'] : [newer], [older]],
-        wrong: older,
+        writes: [isLost ? [newer, 'lost'] : [newer], [stale]],
+        wrong: stale,
       }),
   };
 }
 
-function check(history: History): ReturnType<Checker['check']> {
+function check(history: History): Verdict {
   const locks = byKey(pairCalls(history)).map(grantsOf);
   const resources = listResources(history);
   const grants = locks.reduce((sum, { length }) => sum + length, 0);
   const effects = resources.reduce((sum, resource) => sum + resource.effects.length, 0);
   const badTokens = locks.flatMap(findTokenViolations);
-  const badWrites = resources.flatMap(staleWrites);
+  const badWrites = resources.flatMap(findStaleWrites);
   const wrong = badTokens.length + badWrites.length;
   const drawWrites = writesDrawer(history);
   const outcome =
@@ -154,8 +155,8 @@ function check(history: History): ReturnType<Checker['check']> {
     valid: wrong === 0,
     summary: `${grants} grants with a token, ${effects} effects: ${outcome}.`,
     problems: drawFirstProblems([
-      ...badWrites.map((pair) => staleWriteProblem(pair, drawWrites)),
-      ...badTokens.map(tokenProblem),
+      ...badWrites.map((pair) => explainStaleWrite(pair, drawWrites)),
+      ...badTokens.map(explainTokens),
     ]),
     details: { grants, effects, tokensOutOfOrder: badTokens.length, effectsOutOfOrder: badWrites.length },
   });

@@ -13,6 +13,7 @@
  * An update that failed is not a violation, nor is one with an unknown outcome that takes effect later or never.
  */
 import { canonical } from '../../harness/base/json.ts';
+import { lowerBound } from '../../harness/base/searching.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { callMark, processLanes } from '../../harness/history/figure.ts';
@@ -96,20 +97,19 @@ function findRepeatedVersions({ effects }: ResourceHistory, drawWrites: DrawWrit
 /** Acknowledged updates that are missing from the first read after them, or from the last read. */
 function findMissingUpdates({ acknowledged, reads }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
   const byStart = reads.toSorted((a, b) => invokedAt(a) - invokedAt(b));
-  const last = byStart.slice(-1);
-  let position = 0;
+  const starts = byStart.map(invokedAt);
   return acknowledged
     .toSorted((a, b) => completedAt(a) - completedAt(b))
     .flatMap((effect) => {
-      while (invokedAt(byStart.at(position)) < completedAt(effect)) position++;
-      const missedBy = [...byStart.slice(position, position + 1), ...last].find(
-        (read) => invokedAt(read) > completedAt(effect) && !read.ids.has(canonical(effect.id)),
-      );
-      return missedBy === undefined ? [] : [missedProblem(effect, missedBy, drawWrites)];
+      const firstAfter = byStart.at(lowerBound(starts, completedAt(effect)));
+      if (firstAfter === undefined) return [];
+      const last = byStart[byStart.length - 1];
+      const missedBy = [firstAfter, last].find(({ ids }) => !ids.has(canonical(effect.id)));
+      return missedBy === undefined ? [] : [explainMissingUpdate(effect, missedBy, drawWrites)];
     });
 }
 
-function missedProblem(effect: Effect, read: ReadOfResource, drawWrites: DrawWrites): Sketch {
+function explainMissingUpdate(effect: Effect, read: ReadOfResource, drawWrites: DrawWrites): Sketch {
   const { id, version, call } = effect;
   const resource = nameOf('resource', call.invoke);
   return {
@@ -176,7 +176,7 @@ function findUnexplainedVersion({ acknowledged, unsure }: ResourceHistory): Sket
   ];
 }
 
-const invokedAt = (read: ReadOfResource | undefined): number => read?.call.invoke.index ?? Infinity;
+const invokedAt = ({ call }: ReadOfResource): number => call.invoke.index;
 const completedAt = ({ call }: Effect): number => call.completion?.index ?? Infinity;
 
 function check(history: History): Verdict {
@@ -191,10 +191,8 @@ function check(history: History): Verdict {
     ...findUnexplainedVersion(resource),
   ]);
   const verdict = judgeSketches(problems, `${effects} updates took effect`, 'no update was lost');
-  return examinedBy(VOCABULARY, history, effects, {
-    ...verdict,
-    details: { effects, lost: problems.length },
-  });
+  const details = { effects, lost: problems.length };
+  return examinedBy(VOCABULARY, history, effects, { ...verdict, details });
 }
 
 /** Fails if an accepted update was overwritten by a client that had not seen it. `unknown` if there was no update. */

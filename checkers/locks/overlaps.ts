@@ -40,11 +40,12 @@ interface OverlapContext {
 const holderOf = ({ invoke: { key = null, process } }: Call): string => canonical([key, process]);
 
 function releasesIn(history: History): Release[] {
-  const ends = new Map<string, number>();
+  const leaseEnds = new Map<string, number>();
   return pairCalls(history).flatMap((call) => {
-    if (isGrant(call)) ends.set(holderOf(call), endOfLease(call));
+    if (isGrant(call)) leaseEnds.set(holderOf(call), endOfLease(call));
     if (!RELEASES.includes(call.invoke.f) || call.completion?.type === 'fail') return [];
-    return { ...call, isLate: call.invoke.time > (ends.get(holderOf(call)) ?? -1) };
+    const leaseEnd = leaseEnds.get(holderOf(call));
+    return { ...call, isLate: leaseEnd === undefined || call.invoke.time > leaseEnd };
   });
 }
 
@@ -63,7 +64,7 @@ function findStrayRelease([first, second]: Overlap, { releases }: OverlapContext
   const { key = null, process } = first.call.invoke;
   return releases.findLast((release) => {
     const { invoke, isLate } = release;
-    // A reader shares the lock with others, which may rightly release it.
+    // During an exclusive hold, no other process has the lock. During a shared one, other readers may release theirs.
     const isStray = isLate || (!first.shared && invoke.time >= first.from);
     const isBetween = lastTimeOf(release) > first.call.invoke.time && invoke.time < second.from;
     return isStray && isBetween && invoke.process !== process && equal(invoke.key ?? null, key);
@@ -79,11 +80,10 @@ function lanesOf(
 ): LanesFigure['lanes'] {
   const marks = overlap.flatMap(({ call, from, to }) => {
     const { token } = answerOf(call);
-    const write = writes
-      .get(holderOf(call))
-      ?.findLast(
-        (effect) => effect.call.invoke.time < to && (effect.token === null || effect.token === token),
-      );
+    const holderWrites = writes.get(holderOf(call)) ?? [];
+    const write = holderWrites.findLast(
+      (effect) => effect.call.invoke.time < to && (effect.token === null || effect.token === token),
+    );
     return write === undefined || write.call.invoke.time < from ? [] : [writeMark(write)];
   });
   const released = processLanes(stray === undefined ? [] : [stray], (call) =>
@@ -146,6 +146,7 @@ function overlapProblem(what: string, overlap: Overlap, context: OverlapContext)
 /** False if two processes must have held the lock at once, `unknown` if none got it. `what` is `lock` or `lease`. */
 export function overlapVerdict(what: string, history: History, { grants, overlaps }: HoldFindings): Verdict {
   const valid = overlaps.length === 0;
+  // Only problems need the context, so a pass does not pay for it.
   const context = contextOf(valid ? [] : history);
   const outcome = valid
     ? 'none was held by two processes at once'

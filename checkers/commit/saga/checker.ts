@@ -15,16 +15,16 @@ import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { entriesOf } from '../../common/calls.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
 import { plural } from '../../../harness/base/words.ts';
-import { finding, undecided, verdictOn } from '../../common/findings.ts';
+import { finding, findingsByKind, undecided, verdictOn, type Finding } from '../../common/findings.ts';
 import { auditsIn, readLedgers, requestsIn, type Account, type Ledgers, type Request } from './evidence.ts';
 import { drawSaga, requestLane, groupStepEntries } from './figures.ts';
 import { FLAWS } from './legality.ts';
 import { findPeriod } from './period.ts';
-import { findFlawOfId, makeIsRemembered } from './repeats.ts';
+import { findFlawOfId, makeIsRemembered, type Flawed } from './repeats.ts';
 import { findWrongTickets } from './tickets.ts';
 
-/** Time that sagas have to end after the faults, in nanoseconds. */
-const END_NS = 8e9;
+/** Time that sagas have to end after the faults. */
+const TIME_TO_END_NS = 8 * NANOS_PER_SECOND;
 
 type Sagas = ReadonlyMap<string, readonly Request[]>;
 
@@ -34,7 +34,7 @@ function judge(
   ledgers: Ledgers,
   audit: Call,
   history: History,
-  { logs, startedMs }: CheckContext,
+  context: CheckContext,
 ): Verdict {
   const { accounts, missing, kept } = ledgers;
   const effects = Map.groupBy(ledgers.effects, ({ saga }) => saga);
@@ -43,55 +43,48 @@ function judge(
   const results = (missing > 0 ? [] : [...sagas]).map(([id, requests]) =>
     findFlawOfId(requests, effects.get(id) ?? [], isRemembered(requests)),
   );
-  const flawed = results
-    .filter((result) => typeof result === 'object')
-    .map(({ saga, flaw }) => ({ value: saga.id, saga: { ...saga, call: flaw.call ?? saga.call }, flaw }));
-  const lines = groupStepEntries(flawed.length === 0 ? {} : logs);
-  const findings = Object.entries(FLAWS).map(([kind, words]) =>
-    finding(
-      kind,
-      flawed.filter(({ flaw }) => flaw.kind === kind),
-      ({ saga, flaw }) => ({
-        title: `Saga "${saga.id}" ${words}`,
-        explanation: flaw.text,
-        operations: entriesOf([saga.call, audit]),
-        kind: `saga ${kind}`,
-        sentence: `Saga "${saga.id}" ${words}: ${flaw.clause}.`,
-        // The problem has a period and no culprit, because a saga can continue after its request has returned.
-        window: findPeriod({ saga, flaw }, lines.get(saga.id) ?? [], audit, startedMs),
-        ...drawSaga(saga, flaw, lines.get(saga.id)),
-      }),
-    ),
-  );
+  const flawed = results.filter((result) => result !== undefined && result !== 'unjudged');
   const unbalanced = accounts.flatMap((account) => {
     const text = findImbalance(account);
     return text === undefined ? [] : [{ value: account.item, account, text }];
   });
-  const verdict = verdictOn(
-    plural(sagas.size, 'saga'),
-    [
-      ...findings,
-      finding('with a wrong amount', unbalanced, ({ account, text }) => wrongAmount(account, text, audit)),
-      findWrongTickets(history, sagas, effects),
-    ],
-    { sagas: sagas.size, items: accounts.length },
-  );
+  const findings = [
+    ...explainFlawed(flawed, audit, context),
+    finding('with a wrong amount', unbalanced, ({ account, text }) => explainImbalance(account, text, audit)),
+    findWrongTickets(history, sagas, effects),
+  ];
+  const counts = { sagas: sagas.size, items: accounts.length };
+  const verdict = verdictOn(plural(sagas.size, 'saga'), findings, counts);
   if (verdict.valid === false) return verdict;
   if (missing > 0) {
     const why = `The services dropped ${plural(missing, 'effect')} from their ledgers that the logs also lack.`;
-    return undecided(
-      'The ledgers are incomplete',
-      `${why} Check the run's directory, which has the nodes' logs.`,
-    );
+    const remedy = "Check the run's directory, which has the nodes' logs.";
+    return undecided('The ledgers are incomplete', `${why} ${remedy}`);
   }
   if (!results.includes('unjudged')) return verdict;
-  return undecided(
-    'An id has too many plans',
-    'Change the workload so that clients reuse each saga id for only a few plans.',
-  );
+  const remedy = 'Change the workload so that clients reuse each saga id for only a few plans.';
+  return undecided('An id has too many plans', remedy);
 }
 
-function wrongAmount({ at, item, opening, left, changes }: Account, text: string, audit: Call): Problem {
+function explainFlawed(flawed: readonly Flawed[], audit: Call, { logs, startedMs }: CheckContext): Finding[] {
+  const stepEntries = groupStepEntries(flawed.length === 0 ? {} : logs);
+  const found = flawed.map(({ saga, flaw }) => ({ kind: flaw.kind, value: saga.id, saga, flaw }));
+  return findingsByKind(Object.keys(FLAWS), found, ({ kind, saga: judged, flaw }) => {
+    const saga = { ...judged, call: flaw.call ?? judged.call };
+    return {
+      title: `Saga "${saga.id}" ${FLAWS[kind]}`,
+      explanation: flaw.text,
+      operations: entriesOf([saga.call, audit]),
+      kind: `saga ${kind}`,
+      sentence: `Saga "${saga.id}" ${FLAWS[kind]}: ${flaw.clause}.`,
+      // The problem has a period and no culprit, because a saga can continue after its request has returned.
+      window: findPeriod({ saga, flaw }, stepEntries.get(saga.id) ?? [], audit, startedMs),
+      ...drawSaga(saga, flaw, stepEntries.get(saga.id)),
+    };
+  });
+}
+
+function explainImbalance({ at, item, opening, left, changes }: Account, text: string, audit: Call): Problem {
   const rows = [
     ['at first', opening],
     [plural(changes.length, 'change'), changes.reduce((sum, change) => sum + change, 0)],
@@ -125,13 +118,15 @@ function findImbalance({ at, item, opening, left, changes, isWhole }: Account): 
 }
 
 /** The verdict if no audit succeeded. It is a violation if sagas had enough time to end, and did not. */
-function withoutLedgers(sagas: Sagas, audits: readonly Call[]): Verdict {
-  const last = audits.findLast(({ completion }) => unfinishedIn(completion?.error).length > 0);
-  const sinceNs = (last?.completion?.time ?? 0) - (audits.at(0)?.invoke.time ?? 0);
+function judgeUnfinished(sagas: Sagas, audits: readonly Call[]): Verdict {
+  const last = audits.at(-1);
+  // An audit names unfinished sagas only if all nodes responded to it.
   const didAllNodesRespond = audits.every(({ completion }) => unfinishedIn(completion?.error).length > 0);
-  if (last === undefined || !didAllNodesRespond || sinceNs < END_NS) return verdictOn('No ledgers', [], {});
+  if (last === undefined || !didAllNodesRespond) return verdictOn('No ledgers', [], {});
+  const waitedNs = lastTimeOf(last) - audits[0].invoke.time;
+  if (waitedNs < TIME_TO_END_NS) return verdictOn('No ledgers', [], {});
   const unfinished = unfinishedIn(last.completion?.error).map((value) => ({ value }));
-  const seconds = (sinceNs / NANOS_PER_SECOND).toFixed(0);
+  const seconds = (waitedNs / NANOS_PER_SECOND).toFixed(0);
   const waiting: Lane = {
     name: 'audits',
     marks: [{ from: audits[0].invoke.time, to: lastTimeOf(last), label: 'still under way', look: 'wrong' }],
@@ -149,9 +144,8 @@ function withoutLedgers(sagas: Sagas, audits: readonly Call[]): Verdict {
       figures: [{ shape: 'lanes', title: `Saga "${value}"`, lanes }],
     };
   };
-  return verdictOn(plural(sagas.size, 'saga'), [finding('still under way', unfinished, explain)], {
-    sagas: sagas.size,
-  });
+  const findings = [finding('still under way', unfinished, explain)];
+  return verdictOn(plural(sagas.size, 'saga'), findings, { sagas: sagas.size });
 }
 
 function unfinishedIn(error: Json = null): readonly string[] {
@@ -171,7 +165,7 @@ export const saga: Checker = {
     const sagas: Sagas = Map.groupBy(audit === undefined ? requests : judged, ({ id }) => id);
     const verdict =
       audit?.completion === undefined
-        ? withoutLedgers(sagas, audits)
+        ? judgeUnfinished(sagas, audits)
         : judge(sagas, readLedgers(audit.completion, context.logs), audit, history, context);
     const later = Map.groupBy(requests.slice(judged.length), ({ call }) => call.invoke.f);
     return requireEvidence({

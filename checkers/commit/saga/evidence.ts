@@ -5,7 +5,6 @@
  * A service may forget old entries. It then logs them as `archived`, with its name as `service`, and its ledger counts
  * them. So the checker has every effect, or knows that some are missing.
  */
-import { addTo } from '../../../harness/base/collections.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { CheckContext } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../../harness/history/operation.ts';
@@ -21,6 +20,7 @@ export interface Effect {
   /** The node that ran the saga, and the saga's number there. They tell sagas with the same id apart. */
   readonly origin: Json;
   readonly number: Json;
+  /** The service. */
   readonly at: string;
   readonly step: string;
   readonly item: string;
@@ -60,8 +60,6 @@ export interface Ledgers {
   readonly kept: number;
 }
 
-const AUDIT = 'audit';
-
 export function requestsIn(history: History): Request[] {
   return pairCalls(history).flatMap((call) => {
     const { value } = call.invoke;
@@ -75,7 +73,7 @@ export function requestsIn(history: History): Request[] {
 }
 
 export function auditsIn(history: History): readonly Call[] {
-  return pairCalls(history).filter(({ invoke }) => invoke.f === AUDIT);
+  return pairCalls(history).filter(({ invoke }) => invoke.f === 'audit');
 }
 
 export function readLedgers(audit: Operation, logs: CheckContext['logs']): Ledgers {
@@ -94,27 +92,27 @@ export function readLedgers(audit: Operation, logs: CheckContext['logs']): Ledge
   };
 }
 
+/** The logged effects that a ledger had already dropped when the audit read it, at `ledgerClock`. */
+function listForgotten(logged: readonly Effect[], present: readonly Effect[], ledgerClock: number): Effect[] {
+  // A service that crashes while archiving logs an entry twice.
+  const byClock = new Map(logged.map((effect) => [effect.clock, effect]));
+  for (const { clock } of present) byClock.delete(clock);
+  return [...byClock.values()].filter(({ clock }) => clock <= ledgerClock);
+}
+
 function readLedger(audit: Operation, at: string, ledger: JsonObject, logged: readonly Effect[]): Ledgers {
   const { entries = null, items = null, archived = 0, clock = 0, kept = Infinity } = ledger;
   const present = effectsIn(audit, at, entries);
-  // Forgotten effects are keyed by clock, because a service that crashes while archiving logs an entry twice. Those
-  // that the ledger still has, or that came after it, were archived only after the audit.
-  const forgotten = new Map(
-    logged.filter((old) => old.clock <= Number(clock)).map((old) => [old.clock, old]),
-  );
-  for (const effect of present) forgotten.delete(effect.clock);
-  const missing = Math.max(0, Number(archived) - forgotten.size);
+  const forgotten = listForgotten(logged, present, Number(clock));
+  const missing = Math.max(0, Number(archived) - forgotten.length);
   const isWhole = missing === 0;
   const effects =
-    isWhole && forgotten.size > 0
-      ? [...forgotten.values(), ...present].sort((a, b) => a.clock - b.clock)
-      : present;
-  const changes = new Map<string, number[]>();
-  for (const { item, add } of effects) addTo(changes, item, add);
+    isWhole && forgotten.length > 0 ? [...forgotten, ...present].sort((a, b) => a.clock - b.clock) : present;
+  const effectsByItem = Map.groupBy(effects, ({ item }) => item);
   const accounts = Object.entries(objectIn(audit, items)).map(([item, amounts]) => {
     const { opening = null, left = null, archived: sum = 0 } = objectIn(audit, amounts);
     if (typeof opening !== 'number' || typeof left !== 'number') throw unreadable(audit, amounts);
-    const known = changes.get(item) ?? [];
+    const known = effectsByItem.get(item)?.map(({ add }) => add) ?? [];
     return { at, item, opening, left, changes: isWhole ? known : [Number(sum), ...known], isWhole };
   });
   return { effects, accounts, missing, kept: Number(kept) };

@@ -68,15 +68,12 @@ export function findFlaw(saga: Saga): Flaw | undefined {
   );
 }
 
-const named = ({ step, at }: Transaction | Effect): string => `"${step}" (at ${at})`;
+const hasAlternatives = (plan: Plan): boolean => 'first' in plan;
+const describeStep = ({ step, at }: Transaction | Effect): string => `"${step}" (at ${at})`;
+const describeSteps = (transactions: readonly Transaction[]): string =>
+  formatList(transactions.map(describeStep));
 
-function listed(transactions: readonly Transaction[]): string {
-  return formatList(transactions.map(named));
-}
-
-function effectsOf({ effects }: Saga, { step }: Transaction): readonly Effect[] {
-  return effects.get(step) ?? [];
-}
+const effectsOf = ({ effects }: Saga, { step }: Transaction): readonly Effect[] => effects.get(step) ?? [];
 
 function findUnplannedEffect({ effects }: Saga, transactions: readonly Transaction[]): Flaw | undefined {
   const unplanned = [...effects.values()].flat().find(({ kind, at, step, item, add }) => {
@@ -100,7 +97,7 @@ function findRepetition(saga: Saga, transaction: Transaction): Flaw | undefined 
   const { done = [], undone = [] } = Object.groupBy(effects, ({ kind }) => kind);
   const flaw = (wrong: readonly Effect[], words: string): Flaw => ({
     kind: 'with a repeated effect',
-    text: `Saga step ${named(transaction)} ${words}. A request that is sent again must have no effect.`,
+    text: `Saga step ${describeStep(transaction)} ${words}. A request that is sent again must have no effect.`,
     clause: `"${transaction.step}" ${words}`,
     wrong,
   });
@@ -117,7 +114,7 @@ function findCompensatedPivot(saga: Saga, transactions: readonly Transaction[]):
   if (undone === undefined) return undefined;
   return {
     kind: 'with a compensated pivot',
-    text: `The saga's pivot ${named(undone)} was done and then compensated. A pivot step must never be undone.`,
+    text: `The saga's pivot ${describeStep(undone)} was done and then compensated. A pivot step must never be undone.`,
     clause: `"${undone.step}" was done and then compensated`,
     wrong: [undone],
   };
@@ -135,7 +132,7 @@ function stateOf(saga: Saga, plan: Plan, time = Infinity): State {
   if (states.every((state) => state === 'undone')) return 'undone';
   const done = states.filter((state) => state === 'done').length;
   // Of alternatives, exactly one must be done. Of other parts, all.
-  const isDone = 'first' in plan ? done === 1 && !states.includes('half') : done === states.length;
+  const isDone = hasAlternatives(plan) ? done === 1 && !states.includes('half') : done === states.length;
   return isDone ? 'done' : 'half';
 }
 
@@ -145,7 +142,7 @@ function explainHalfDone(saga: Saga): Flaw {
   if (missing.length === 0) {
     return {
       kind: 'half done',
-      text: `At the end, ${listed(done)} were done, though some of these steps are mutually exclusive.`,
+      text: `At the end, ${describeSteps(done)} were done, though some of these steps are mutually exclusive.`,
       clause: 'mutually exclusive steps stayed done',
       wrong: done.flatMap((transaction) => effectsOf(saga, transaction)),
     };
@@ -157,7 +154,7 @@ function explainHalfDone(saga: Saga): Flaw {
   return {
     kind: 'half done',
     text:
-      `At the end, the saga had done ${listed(done)}, but not ${listed(missing)}. ` +
+      `At the end, the saga had done ${describeSteps(done)}, but not ${describeSteps(missing)}. ` +
       'A saga must be done or compensated as a whole.',
     clause: `"${kept.step}" stayed done, but "${lacking.step}" was ${isAbsent ? 'never done' : 'compensated'}`,
     wrong: [...effectsOf(saga, kept), ...compensation],
@@ -169,7 +166,8 @@ function explainHalfDone(saga: Saga): Flaw {
 function missingIn(saga: Saga, plan: Plan): readonly Transaction[] {
   if (isTransaction(plan)) return isInEffect(saga, plan, Infinity) ? [] : [plan];
   const missing = partsOf(plan).map((part) => missingIn(saga, part));
-  return 'first' in plan && missing.some(({ length }) => length === 0) ? [] : missing.flat();
+  const isAnyPartComplete = missing.some(({ length }) => length === 0);
+  return hasAlternatives(plan) && isAnyPartComplete ? [] : missing.flat();
 }
 
 /** The first step that was done or undone while its neighbours in the plan were not ready for that. */
@@ -178,7 +176,7 @@ function findDisorder(saga: Saga, plan: Plan): Flaw | undefined {
   const parts = partsOf(plan);
   const inside = parts.map((part) => findDisorder(saga, part)).find((flaw) => flaw !== undefined);
   if (inside !== undefined || 'parallel' in plan) return inside;
-  const isAlternative = 'first' in plan;
+  const isAlternative = hasAlternatives(plan);
   for (const [at, part] of parts.entries()) {
     for (const effect of transactionsOf(part).flatMap((transaction) => effectsOf(saga, transaction))) {
       const isCompensation = effect.kind === 'undone';
@@ -209,7 +207,7 @@ function explainDisorder(saga: Saga, effect: Effect, other: Plan, wanted: Effect
     overtaken === undefined ? `was ${PARTICIPLES[kind]} out of turn` : before(`"${overtaken.step}"`);
   return {
     kind: 'in a wrong order',
-    text: `Saga step ${named(effect)} ${before(listed(others))}. ${rule}`,
+    text: `Saga step ${describeStep(effect)} ${before(describeSteps(others))}. ${rule}`,
     clause: `"${step}" ${when}`,
     wrong: overtaken === undefined ? [effect] : [effect, overtaken],
   };
@@ -230,15 +228,15 @@ function findMisreport(saga: Saga, state: State): Flaw | undefined {
     const fully = 'none of its steps is in the ledgers, or all were compensated';
     return oks.length > 0 ? flaw(oks[0], 'it is done', 'no step stayed done', fully) : undefined;
   }
-  // A request that was not admitted says nothing about its copies. But one of them must have begun the saga.
-  const failed = fails.find((call) => fails.length === saga.calls.length || wasAdmitted(call));
+  // A node may refuse to admit a request while a copy of it runs the saga. That is no excuse if all copies failed.
+  const failed = fails.length === saga.calls.length ? fails.at(0) : fails.find(wasAdmitted);
   if (failed !== undefined) return flaw(failed, 'it failed', 'all of its steps are done');
   for (const call of oks) {
     const response = call.completion?.value;
     for (const [step, claimed] of Object.entries(isJsonObject(response) ? response : {})) {
       const effect = saga.effects.get(step)?.at(-1);
-      if (effect === undefined || effect.left === null || (effect.kind === 'done' && effect.left === claimed))
-        continue;
+      if (effect === undefined || effect.left === null) continue;
+      if (effect.kind === 'done' && effect.left === claimed) continue;
       const truth = effect.kind === 'done' ? `it left ${show(effect.left)}` : 'it was compensated';
       return flaw(call, `"${step}" left ${show(claimed)}`, truth);
     }

@@ -1,12 +1,13 @@
 /**
- * Checkers of an operator's requests to a task queue. `RULES` says what each one demands.
+ * Checkers of an operator's requests to a task queue.
  *
  * Each response names its moment, so a decision is compared with the records at exactly that command, whether the
  * request was accepted or refused. In turn, each change in the records needs a request that asked for it.
  */
 import type { Checker } from '../../../harness/history/checker.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
-import { decisionWords, flaw, queueChecker, quoted, type Evidence, type Flaw } from './evidence.ts';
+import { decisionWords, flaw, queueChecker, quoted, type Flaw } from './checker.ts';
+import type { Evidence } from './evidence.ts';
 import { idsOf, isActiveAt, phaseAt, removalOf, requestIdOf } from './lives.ts';
 import type { Decided, Submission } from './records.ts';
 import { wrongAt } from './picture.ts';
@@ -34,6 +35,7 @@ function* changesOf({ jobs, schedules }: Evidence): Generator<Change> {
 
 const keyOf = ({ request, id, moment }: Change): string => `${request} ${moment.index} ${id}`;
 
+/** Each change uses up one request that may have made it. Finds the changes for which no request is left. */
 function* findUnrequested(request: string, evidence: Evidence): Generator<Flaw> {
   const { decided, unknownDecisions, requests } = evidence;
   const accepted = decided.filter(({ call, result }) => call.invoke.f === request && result.accepted);
@@ -49,6 +51,7 @@ function* findUnrequested(request: string, evidence: Evidence): Generator<Flaw> 
   let unusedAnonymous = unknown.filter((value) => !isJsonObject(value)).length;
   const explanation = `The records show more "${request}" requests than the queue accepted.`;
   for (const { id, ...change } of changesOf(evidence)) {
+    // A `submit` with `recurs` creates a schedule too.
     const isMadeBySubmit = request === 'schedule' && requests.get(id)?.invoke.f === 'submit';
     if (change.request !== request || isMadeBySubmit) continue;
     const unused = unusedById.get(id) ?? [];
@@ -61,29 +64,23 @@ function* findUnrequested(request: string, evidence: Evidence): Generator<Flaw> 
 /** Says why a decision is wrong, in words that follow "but". Undefined if it is right. */
 type Judge = (decision: Decided) => string | undefined;
 
-const RULES = {
-  'job-cancel': 'A cancelled job must end at once, and have no effect.',
-  'job-retry': 'A dead-lettered job must run again if and only if it is requeued.',
-  'job-schedules': 'A schedule must create every due job while it is active, and none at other times.',
-  'job-copies': 'A delayed duplicate of a request must change nothing.',
-  'job-ids': 'A request that reuses an id with different fields must be rejected.',
-};
+interface ControlRules {
+  readonly name: string;
+  readonly rule: string;
+  /** The operations whose decisions are judged. */
+  readonly functions: readonly string[];
+  /** `changes` has the `keyOf` of every change in the records. */
+  readonly makeJudge: (evidence: Evidence, changes: ReadonlySet<string>) => Judge;
+  /** Finds flaws that belong to no single decision. */
+  readonly findOtherFlaws?: (evidence: Evidence) => Iterable<Flaw>;
+}
 
-/**
- * @param makeJudge gets the `keyOf` of every change in the records
- * @param findOtherFlaws finds flaws that belong to no single decision
- */
-function controlChecker(
-  name: keyof typeof RULES,
-  functions: readonly string[],
-  makeJudge: (evidence: Evidence, changes: ReadonlySet<string>) => Judge,
-  findOtherFlaws: (evidence: Evidence) => Iterable<Flaw> = () => [],
-): Checker {
+function controlChecker({ name, rule, functions, makeJudge, findOtherFlaws }: ControlRules): Checker {
   const decisionsIn = ({ decided }: Evidence): Evidence['decided'] =>
     decided.filter(({ call }) => functions.includes(call.invoke.f));
   return queueChecker({
     name,
-    rule: RULES[name],
+    rule,
     subjects: 'requests',
     count: (evidence) => decisionsIn(evidence).length,
     appliesTo: (evidence) => decisionsIn(evidence).length > 0,
@@ -100,7 +97,7 @@ function controlChecker(
         yield flaw(kind, id, `The queue ${did}, but ${why}.`, focus);
       }
       for (const request of functions) yield* findUnrequested(request, evidence);
-      yield* findOtherFlaws(evidence);
+      yield* findOtherFlaws?.(evidence) ?? [];
     },
   });
 }
@@ -121,19 +118,21 @@ function* findUnstopped({ jobs }: Evidence): Generator<Flaw> {
     const { index } = ended ?? submitted;
     const keptRunning = attempts.some((attempt) => (attempt.ended?.index ?? Infinity) > index);
     const hasCommitted = committed !== null || attempts.some((attempt) => attempt.state === 'committed');
-    if (keptRunning || hasCommitted || effect !== null)
-      yield flaw(
-        'not stopped',
-        id,
-        'The job was cancelled, but it has an effect, or an attempt kept running.',
-      );
+    const explanation = 'The job was cancelled, but it has an effect, or an attempt kept running.';
+    if (keptRunning || hasCommitted || effect !== null) yield flaw('not stopped', id, explanation);
   }
 }
 
-export const jobCancel = controlChecker('job-cancel', ['cancel'], judgeCancels, findUnstopped);
+export const jobCancel = controlChecker({
+  name: 'job-cancel',
+  rule: 'A cancelled job must end at once, and have no effect.',
+  functions: ['cancel'],
+  makeJudge: judgeCancels,
+  findOtherFlaws: findUnstopped,
+});
 
 /** An accepted retry requeues the job. It must be accepted for a remembered dead letter without failed dependencies. */
-export const jobRetry = controlChecker('job-retry', ['retry'], ({ byId, forgottenAt }, changes) => {
+function judgeRetries({ byId, forgottenAt }: Evidence, changes: ReadonlySet<string>): Judge {
   return (decision) => {
     const { id, moment, accepted } = decision;
     if (accepted) return changes.has(keyOf(decision)) ? undefined : 'the job was not requeued';
@@ -145,6 +144,13 @@ export const jobRetry = controlChecker('job-retry', ['retry'], ({ byId, forgotte
     );
     return isDead && canRun ? 'the job was dead-lettered and could be requeued' : undefined;
   };
+}
+
+export const jobRetry = controlChecker({
+  name: 'job-retry',
+  rule: 'A dead-lettered job must run again if and only if it is requeued.',
+  functions: ['retry'],
+  makeJudge: judgeRetries,
 });
 
 /** Compares the jobs of each schedule with the periods in which that schedule was active. */
@@ -162,12 +168,11 @@ function* findWrongOccurrences({ requests, schedules, jobs, horizon, fullAt }: E
         due.set(id, { mayBeMissing: fullAt.has(until.index) && count >= schedule.occurred });
     }
     const subject = `The schedule ${quoted(name)}`;
+    const notDue = `${subject} had been removed or had ended by that time.`;
     for (const { id, submitted } of jobsBySchedule.get(name) ?? []) {
       const wasDue = due.delete(id);
       if (!wasDue && submitted.index <= horizon.index)
-        yield flaw('invented', id, `${subject} had been removed or had ended by that time.`, {
-          at: [submitted],
-        });
+        yield flaw('invented', id, notDue, { at: [submitted] });
     }
     for (const [id, { mayBeMissing }] of due)
       if (!mayBeMissing) yield flaw('lost', id, `${subject} was active, but did not create this job.`);
@@ -185,15 +190,16 @@ function judgeSchedules({ schedules }: Evidence): Judge {
   };
 }
 
-export const jobSchedules = controlChecker(
-  'job-schedules',
-  ['schedule', 'unschedule'],
-  judgeSchedules,
-  findWrongOccurrences,
-);
+export const jobSchedules = controlChecker({
+  name: 'job-schedules',
+  rule: 'A schedule must create every due job while it is active, and none at other times.',
+  functions: ['schedule', 'unschedule'],
+  makeJudge: judgeSchedules,
+  findOtherFlaws: findWrongOccurrences,
+});
 
 /** A resent request changes no record. A resent `take` may succeed only while the attempt with its token runs. */
-export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, changes) => {
+function judgeResends({ jobs }: Evidence, changes: ReadonlySet<string>): Judge {
   const attempts = jobs.flatMap((job) => job.attempts);
   const byToken = Map.groupBy(attempts, ({ token }) => token);
   return (decision) => {
@@ -205,10 +211,17 @@ export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, cha
     );
     return accepted && !isRunning ? 'the job attempt with that token had already ended' : undefined;
   };
+}
+
+export const jobCopies = controlChecker({
+  name: 'job-copies',
+  rule: 'A delayed duplicate of a request must change nothing.',
+  functions: ['resend'],
+  makeJudge: judgeResends,
 });
 
 /** A `reuse` is always refused: as `id-in-use` while the queue has the id, and as an outdated request afterwards. */
-export const jobIds = controlChecker('job-ids', ['reuse'], ({ byId, schedules, forgottenAt }) => {
+function judgeReuses({ byId, schedules, forgottenAt }: Evidence): Judge {
   const isInUse = ({ request, id, moment: { index } }: Decided): boolean => {
     if (request === 'schedule')
       return schedules.some((schedule) => schedule.id === id && isActiveAt(index, schedule));
@@ -220,4 +233,11 @@ export const jobIds = controlChecker('job-ids', ['reuse'], ({ byId, schedules, f
     if (decision.reason === 'id-in-use' || !isInUse(decision)) return undefined;
     return 'did not say that the id was in use';
   };
+}
+
+export const jobIds = controlChecker({
+  name: 'job-ids',
+  rule: 'A request that reuses an id with different fields must be rejected.',
+  functions: ['reuse'],
+  makeJudge: judgeReuses,
 });

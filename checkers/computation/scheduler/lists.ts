@@ -3,7 +3,8 @@
  * that each response names.
  */
 import { canonical, equal, type Json } from '../../../harness/base/json.ts';
-import { flaw, queueChecker, type Evidence, type Flaw } from './evidence.ts';
+import { flaw, queueChecker, type Flaw } from './checker.ts';
+import type { Evidence } from './evidence.ts';
 import { phaseAt, type Phase } from './lives.ts';
 import type { Inspected, Job, Schedule } from './records.ts';
 

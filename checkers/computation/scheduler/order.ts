@@ -3,7 +3,8 @@
  * operations leave no ambiguity.
  */
 import { byUrgency, listDispatches, indexOfDone } from './dispatches.ts';
-import { countAttempts, flaw, queueChecker, quoted, requestOf } from './evidence.ts';
+import { flaw, queueChecker, quoted } from './checker.ts';
+import { countAttempts, requestOf } from './evidence.ts';
 import { failuresOf, phaseAt } from './lives.ts';
 import { wrongAt } from './picture.ts';
 import type { Submission } from './records.ts';

@@ -5,13 +5,15 @@
  */
 import { canonical, equal, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
-import { datedCalls, flaw, queueChecker, quoted, requestOf, type Evidence, type Flaw } from './evidence.ts';
+import { flaw, queueChecker, quoted, type Flaw } from './checker.ts';
+import { datedCalls, requestOf, type Evidence } from './evidence.ts';
 import { endOf, failuresOf, idsOf, isOccurrence, livesOf } from './lives.ts';
 import { period } from './picture.ts';
 import type { Job, Moment, Shift, Submission } from './records.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
 
-function* findUnkept(evidence: Evidence): Generator<Flaw> {
+/** Compares the jobs in the records with the clients' requests. */
+function* findMismatchedJobs(evidence: Evidence): Generator<Flaw> {
   const { accepted, jobs, byId, horizon, fullAt } = evidence;
   const byRequest = Map.groupBy(jobs, ({ id }) => requestOf(id, evidence));
   const unrequested = 'The queue has this job, but no client asked for it, or the request was refused.';
@@ -19,10 +21,8 @@ function* findUnkept(evidence: Evidence): Generator<Flaw> {
     yield flaw('invented', id, unrequested, { at: [submitted] });
   for (const { call, result } of accepted) {
     const { value } = call.invoke;
-    const fields: JsonObject = {
-      ...(value as JsonObject),
-      ...(result.at !== undefined && { at: result.at }),
-    };
+    // For a request with `inMs`, only the result has the `at` that the client sent.
+    const fields = { ...(value as JsonObject), ...(result.at !== undefined && { at: result.at }) };
     const ids = new Set(idsOf(value as Submission, result.submitted, horizon.time));
     for (const id of ids) {
       const mayWaitForRoom = isOccurrence(id) && fullAt.has(horizon.index);
@@ -53,7 +53,7 @@ function* findChangedFields({ id, spec }: Job, requested: JsonObject): Generator
 }
 
 /** Finds jobs that the queue duplicated or abandoned, according to their records. */
-function* findAbandoned(evidence: Evidence): Generator<Flaw> {
+function* findMishandledJobs(evidence: Evidence): Generator<Flaw> {
   const { jobs, byId, horizon, forgottenAt } = evidence;
   const moments = datedCalls(evidence)
     .map(({ result }) => result.moment)
@@ -61,9 +61,9 @@ function* findAbandoned(evidence: Evidence): Generator<Flaw> {
   const times = Float64Array.from(moments, ({ time }) => time);
   for (const job of jobs) {
     const { id, spec, attempts, ended } = job;
-    const sameId = byId.get(id) ?? job;
-    if (sameId !== job) {
-      const at = [job.submitted, sameId.submitted];
+    const lastWithId = byId.get(id) ?? job;
+    if (lastWithId !== job) {
+      const at = [job.submitted, lastWithId.submitted];
       yield flaw('duplicated', id, 'The audit has two jobs with this id.', { other: { job }, at });
     }
     if (endOf(job) === 'open' && (forgottenAt.get(job) ?? Infinity) <= horizon.index)
@@ -78,6 +78,7 @@ function* findAbandoned(evidence: Evidence): Generator<Flaw> {
       const marks = [period('time-out', last.renewedAt, expiry)];
       yield flaw('lost', id, explanation, { wrong: [last.attempt], at, marks });
     }
+    // The audit is read in pages, so it may show a death after the horizon without the failure that caused it.
     if (ended === null || ended.index <= horizon.index) yield* findWrongDeaths(job, byId);
   }
 }
@@ -97,9 +98,8 @@ function* findWrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
     }
     if (attempts.length > spec.attemptsMax || (died === null && spent === spec.attemptsMax)) {
       const at = [attempts.at(spec.attemptsMax)?.started];
-      yield flaw('past the last attempt', id, `The job did not become a dead letter in time: ${usage}.`, {
-        at,
-      });
+      const explanation = `The job did not become a dead letter in time: ${usage}.`;
+      yield flaw('past the last attempt', id, explanation, { at });
     }
   }
 }
@@ -110,7 +110,7 @@ export const jobsKept = queueChecker({
   rule: 'The queue must keep each accepted job once, until it has ended for a valid reason.',
   subjects: 'jobs',
   count: ({ jobs }) => jobs.length,
-  flaws: (evidence) => [...findUnkept(evidence), ...findAbandoned(evidence)],
+  flaws: (evidence) => [...findMismatchedJobs(evidence), ...findMishandledJobs(evidence)],
 });
 
 /** Compares what workers were told with the records of their attempts. */

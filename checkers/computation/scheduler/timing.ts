@@ -6,7 +6,8 @@
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import type { Call } from '../../../harness/history/operation.ts';
 import { listDispatches, dueAfter } from './dispatches.ts';
-import { countAttempts, flaw, queueChecker, quoted, type Evidence, type Flaw } from './evidence.ts';
+import { flaw, queueChecker, quoted, type Flaw } from './checker.ts';
+import { countAttempts, type Evidence } from './evidence.ts';
 import { period, wrongAt } from './picture.ts';
 import type { Job } from './records.ts';
 
