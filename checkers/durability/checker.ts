@@ -33,7 +33,7 @@ import { findRegisterLosses, valueOf } from './register.ts';
 import { findSiblingLosses } from './siblings.ts';
 import { judgeFinalReads } from './transactions.ts';
 import { examinedWrites, explain, isRead, Value, type Read } from './values.ts';
-import { commonestError } from '../standard/errors.ts';
+import { commonestError } from '../standard/error-kinds.ts';
 import { showElements } from '../common/excerpt.ts';
 
 export interface DurabilityOptions {

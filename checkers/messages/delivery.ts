@@ -43,7 +43,8 @@ const RULES = {
   'duplicated message':
     "A message must be consumed once. To allow redelivery, use queue.with({ delivery: 'at-least-once' }).",
 };
-type Found = Anomaly<keyof typeof RULES>;
+type Kind = keyof typeof RULES;
+type Found = Anomaly<Kind>;
 
 const NAMED_LOSSES = 3;
 
@@ -101,7 +102,9 @@ function findUnexpected(message: Message): Found | undefined {
 
 /** A delivery after the message was taken, or a second call that took it. */
 function findDuplicate({ value, begun, deliveries, takers }: Message): Found | undefined {
-  const taken = takers.filter((call) => returnOf(call) < Infinity).sort((a, b) => returnOf(a) - returnOf(b));
+  const taken = takers
+    .filter(({ completion }) => completion?.type === 'ok')
+    .sort((a, b) => returnOf(a) - returnOf(b));
   const first = taken.at(0);
   const culprit = deliveries.find(({ invoke }) => invoke.index > returnOf(first)) ?? taken.at(1);
   if (first === undefined || culprit === undefined) return undefined;
@@ -131,18 +134,19 @@ function explainLosses(missing: readonly Message[], empty: Answered): Found[] {
   });
 }
 
-function judgeKey(calls: readonly Call[], atLeastOnce: boolean, acks: Acks): KeyResult<Found['kind']> {
+function judgeKey(calls: readonly Call[], acks: Acks, { atLeastOnce }: DeliveryOptions): KeyResult<Kind> {
   const messages = new Elements(Message);
   for (const call of callsOf(calls, 'enqueue')) messages.of(call.invoke.value).attempt(call);
   recordDeliveries(calls, messages, acks);
-  /** The number of calls that may each have taken some message unseen. */
+  // Each of these calls may have taken one message without telling which.
   const unseen = acks.enabled ? acks.blind.size : callsOf(calls, 'dequeue').filter(hasUnknownOutcome).length;
   const allMessages = messages.all();
   const empty = succeeded(calls, 'dequeue').findLast(
     (call) => isFinal(call) && resultOf(call.completion) === null,
   );
   const acknowledged = allMessages.filter(({ confirmed }) => confirmed !== undefined);
-  const due = acknowledged.filter(({ confirmed }) => returnOf(confirmed) < (empty?.invoke.index ?? -1));
+  // A message must have been taken if its enqueue was acknowledged before the queue was found empty.
+  const due = acknowledged.filter(({ confirmed }) => empty && returnOf(confirmed) < empty.invoke.index);
   const missing = due.filter(({ takers }) => takers.length === 0);
   const isLost = empty !== undefined && missing.length > unseen;
   const excused = isLost ? 0 : missing.length;
@@ -165,7 +169,7 @@ function judgeKey(calls: readonly Call[], atLeastOnce: boolean, acks: Acks): Key
  * was not drained in the end, or if unknown outcomes could hide the loss of most messages.
  */
 export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named<'delivery'> {
-  const { atLeastOnce = false, acks = false } = options;
+  const { acks = false } = options;
   return keyedChecker({
     name: 'delivery',
     functions: ['enqueue', 'dequeue', ...(acks ? ['ack'] : [])],
@@ -179,7 +183,7 @@ export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named
     },
     judgeKeys(calls) {
       const ackMode: Acks = acks ? { enabled: true, blind: findBlindAcks(calls) } : { enabled: false };
-      return byKey(calls).map((keyCalls) => judgeKey(keyCalls, atLeastOnce, ackMode));
+      return byKey(calls).map((keyCalls) => judgeKey(keyCalls, ackMode, options));
     },
   });
 }

@@ -79,6 +79,7 @@ function findFlaw(read: Answered, shown: readonly Message[]): Found | undefined 
 function findLoss(final: Answered, kept: ReadonlySet<Message>, message: Message): Found | undefined {
   const { value, confirmed, seen } = message;
   const proof = [confirmed, seen].find((call) => returnOf(call) < final.invoke.index);
+  // A message that no client published is reported as unexpected instead.
   if (proof === undefined || message.begun === undefined || kept.has(message)) return undefined;
   const known = `${proof === confirmed ? 'acknowledged' : 'read'} ${earlierWords(proof, final)}`;
   const did = `missed message ${show(value)} at the end of the test, which had been ${known}`;
@@ -133,12 +134,13 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
     if (flaw !== undefined) flaws.getOrInsert(flaw.kind, flaw);
   }
   const finals = reads.filter(isFinal).map((final) => ({ final, kept: new Set(shownBy(final)) }));
-  const lost = messages
-    .all()
-    .map((message) => finals.map(({ final, kept }) => findLoss(final, kept, message)).find(Boolean));
+  const findFirstLoss = (message: Message): Found | undefined =>
+    finals.map(({ final, kept }) => findLoss(final, kept, message)).find((loss) => loss !== undefined);
+  const lost = messages.all().map(findFirstLoss);
   const acknowledged = messages.all().filter(({ confirmed }) => confirmed !== undefined);
+  const last = finals.at(-1)?.final;
   const judged = acknowledged.filter(
-    ({ confirmed }) => returnOf(confirmed) < (finals.at(-1)?.final.invoke.index ?? -1),
+    ({ confirmed }) => last && returnOf(confirmed) < last.invoke.index,
   ).length;
   return {
     anomalies: [...lost, ...flaws.values(), findDivergence(reads)].filter((anomaly) => anomaly !== undefined),

@@ -23,6 +23,10 @@ import { type WorkloadChecker, workloadChecker } from '../common/known-functions
 export { FINAL };
 
 const MALFORMED = 'malformed answer';
+const UNREAD_REMEDY =
+  'Data loss cannot be detected without the final operations. Look at their errors and latency.';
+const EXCUSABLE_REMEDY =
+  'At least half of the messages must be accounted for. Use fewer faults, or test with acks (`redeliveryMs`).';
 
 export interface Anomaly<Kind extends string> {
   readonly kind: Kind;
@@ -65,56 +69,55 @@ export interface KeyRules<Name, Kind extends string> {
 export function keyedChecker<Name extends string, Kind extends string>(
   keyRules: KeyRules<Name, Kind>,
 ): WorkloadChecker & Named<Name> {
-  const { name, functions, what, remedy, answer, judgeKeys } = keyRules;
-  const rules = { [MALFORMED]: `The response must be ${answer.words}, or null.`, ...keyRules.rules };
-  const judge = (calls: readonly Call[]): Verdict => {
-    const malformed = findMalformed(calls, answer);
-    // A malformed response says nothing else, so the other rules treat its outcome as unknown.
-    const unusable = new Set(malformed.map(({ culprit }) => culprit));
-    const keys = judgeKeys(
-      calls.map((call) => (unusable.has(call) ? { ...call, completion: undefined } : call)),
-    );
-    const anomalies = [...malformed, ...keys.flatMap((key) => key.anomalies)];
-    const found = Map.groupBy(anomalies, ({ kind }): string => kind);
-    const findings = Object.entries<string>(rules).map(([kind, rule]) => {
-      const sameKind = found.get(kind) ?? [];
-      return finding(sameKind.length === 1 ? kind : `${kind}s`, sameKind, (anomaly) =>
-        explain(anomaly, rule),
-      );
-    });
-    const judged = sum(keys.map((key) => key.judged));
-    const excused = sum(keys.map((key) => key.excused ?? 0));
-    const excusable = sum(keys.map((key) => key.excusable ?? 0));
-    // The first screen of a pass shows only `examined`, and must not conceal that messages are missing.
-    const note =
-      excused === 0
-        ? ''
-        : ` (and ${formatCount(excused)} missing, possibly consumed by operations with unknown outcomes)`;
-    const examined = { judged, what: what + note, remedy };
-    const unread = keys.filter(({ isUnread }) => isUnread).length;
-    const keyWords = plural(keys.length, 'key');
-    // A run that stops at a violation has no final responses, without which some checkers count nothing.
-    const checked = judged === 0 ? keyWords : `${judgedWords(examined)} under ${keyWords}`;
-    const verdict = verdictOn(checked, findings, { keys: keys.length, unread, excused, excusable }, examined);
-    const unknown = (title: string, why: string): Verdict => ({
-      ...undecided(title, why, verdict.details),
-      examined,
-    });
-    if (verdict.valid === false) return verdict;
-    if (unread > 0)
-      return unknown(
-        `The final operations did not finish ${unread} of ${plural(keys.length, 'key')}`,
-        'Data loss cannot be detected without the final operations. Look at their errors and latency.',
-      );
-    const isHalfAccountedFor = 2 * excusable <= judged + excused;
-    if (isHalfAccountedFor) return verdict;
-    return unknown(
-      `Calls with unknown outcomes could hide the loss of ${formatCount(excusable)} of ` +
-        plural(judged + excused, 'message'),
-      'At least half of the messages must be accounted for. Use fewer faults, or test with acks (`redeliveryMs`).',
-    );
-  };
+  const { name, functions } = keyRules;
+  const judge = (calls: readonly Call[]): Verdict => judgeCalls(calls, keyRules);
   return workloadChecker({ name, functions, prefixClosed: true, judge }) as WorkloadChecker & Named<Name>;
+}
+
+function judgeCalls(calls: readonly Call[], keyRules: KeyRules<string, string>): Verdict {
+  const { answer, judgeKeys } = keyRules;
+  const malformed = findMalformed(calls, answer);
+  // A malformed response says nothing else, so the other rules treat its outcome as unknown.
+  const unusable = new Set(malformed.map(({ culprit }) => culprit));
+  const keys = judgeKeys(
+    calls.map((call) => (unusable.has(call) ? { ...call, completion: undefined } : call)),
+  );
+  const byKind = Map.groupBy([...malformed, ...keys.flatMap((key) => key.anomalies)], ({ kind }) => kind);
+  const rules = { [MALFORMED]: `The response must be ${answer.words}, or null.`, ...keyRules.rules };
+  const findings = Object.entries(rules).map(([kind, rule]) => {
+    const anomalies = byKind.get(kind) ?? [];
+    return finding(anomalies.length === 1 ? kind : `${kind}s`, anomalies, (each) => explain(each, rule));
+  });
+  return decide(keys, findings, keyRules);
+}
+
+/** Adds up the evidence of all keys. Without findings, the verdict is `unknown` if a loss could have gone unnoticed. */
+function decide(
+  keys: KeyResult<string>[],
+  findings: Finding[],
+  { what, remedy }: KeyRules<string, string>,
+): Verdict {
+  const judged = sum(keys.map((key) => key.judged));
+  const excused = sum(keys.map((key) => key.excused ?? 0));
+  const excusable = sum(keys.map((key) => key.excusable ?? 0));
+  // The first screen of a pass shows only `examined`, and must not conceal that messages are missing.
+  const note = ` (and ${formatCount(excused)} missing, possibly consumed by operations with unknown outcomes)`;
+  const examined = { judged, what: excused === 0 ? what : what + note, remedy };
+  const unread = keys.filter(({ isUnread }) => isUnread).length;
+  const keyWords = plural(keys.length, 'key');
+  // A run that stops at a violation has no final responses, without which some checkers count nothing.
+  const checked = judged === 0 ? keyWords : `${judgedWords(examined)} under ${keyWords}`;
+  const verdict = verdictOn(checked, findings, { keys: keys.length, unread, excused, excusable }, examined);
+  if (verdict.valid === false) return verdict;
+  if (unread > 0) {
+    const title = `The final operations did not finish ${unread} of ${keyWords}`;
+    return { ...undecided(title, UNREAD_REMEDY, verdict.details), examined };
+  }
+  const total = judged + excused;
+  if (excusable <= total / 2) return verdict;
+  const share = `${formatCount(excusable)} of ${plural(total, 'message')}`;
+  const title = `Calls with unknown outcomes could hide the loss of ${share}`;
+  return { ...undecided(title, EXCUSABLE_REMEDY, verdict.details), examined };
 }
 
 /** A run stops early if its client never returns the right type. So a malformed response here means corrupt data. */
@@ -167,7 +170,7 @@ function explain(
 /** The calls of this function that succeeded, also with nil, in the order of their responses. */
 export function succeeded(calls: readonly Call[], f: string): Answered[] {
   const successes = calls.filter(
-    (call): call is Answered => call.invoke.f === f && returnOf(call) < Infinity,
+    (call): call is Answered => call.invoke.f === f && call.completion?.type === 'ok',
   );
   return successes.sort((a, b) => returnOf(a) - returnOf(b));
 }

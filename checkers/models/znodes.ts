@@ -47,9 +47,8 @@ function requestOf({ f, argument }: ModelOperation): Request {
   if (f === 'children') return { name: '', data: null, sequential: false, version: null };
   if (isJsonObject(argument) && typeof argument['name'] === 'string') {
     const { name, data = null, sequential = false, version = null } = argument;
-    if (typeof sequential === 'boolean' && (version === null || typeof version === 'number')) {
-      return { name, data, sequential, version };
-    }
+    const isVersion = version === null || typeof version === 'number';
+    if (typeof sequential === 'boolean' && isVersion) return { name, data, sequential, version };
   }
   throw new UsageError(`${f} takes { name, … } as in "splitbrain list", not ${show(argument)}`);
 }
@@ -101,7 +100,8 @@ function setOrDelete(parent: Parent, operation: ModelOperation, request: Request
   const after = { numbered: parent.numbered, last: zxid ?? parent.last };
   if (operation.f === 'delete') return { ...after, nodes: others };
   const version = node.version + 1;
-  if ((fieldsOf(operation)?.['version'] ?? version) !== version) return undefined;
+  const returnedVersion = fieldsOf(operation)?.['version'] ?? version;
+  if (returnedVersion !== version) return undefined;
   return { ...after, nodes: { ...others, [request.name]: { data: request.data, version, zxid } } };
 }
 
@@ -132,7 +132,7 @@ function commutes(a: ModelOperation, b: ModelOperation): boolean {
 }
 
 /** Returns a function from a zxid to the smallest node number that a later `create` is known to have received. */
-function numbersToCome(operations: readonly ModelOperation[]): (last: number) => number {
+function indexNodeNumbers(operations: readonly ModelOperation[]): (last: number) => number {
   const known = operations
     .filter((operation) => operation.f === 'create' && requestOf(operation).sequential)
     .flatMap((operation) => {
@@ -152,19 +152,20 @@ function numbersToCome(operations: readonly ModelOperation[]): (last: number) =>
  * returns as equal.
  */
 function foresee(operations: readonly ModelOperation[]): Foresight<Parent> {
-  const found = new Set(
+  const dataRead = new Set(
     operations.flatMap((operation) => {
       const data = operation.f === 'get' ? fieldsOf(operation)?.['data'] : undefined;
       return data === undefined ? [] : [canonical(data)];
     }),
   );
+  // All data that no read returns is replaced by one placeholder, which must differ from all data that was read.
   let neverRead = '?';
-  while (found.has(canonical(neverRead))) neverRead += '?';
-  const toCome = numbersToCome(operations);
+  while (dataRead.has(canonical(neverRead))) neverRead += '?';
+  const leastNumberAfter = indexNodeNumbers(operations);
   return {
-    admits: ({ numbered, last }) => numbered <= toCome(last),
+    admits: ({ numbered, last }) => numbered <= leastNumberAfter(last),
     standIn(parent) {
-      const isUnread = ({ data }: Node): boolean => data !== neverRead && !found.has(canonical(data));
+      const isUnread = ({ data }: Node): boolean => data !== neverRead && !dataRead.has(canonical(data));
       const unread = Object.entries(parent.nodes).filter(([, node]) => isUnread(node));
       if (unread.length === 0) return parent;
       const alike = unread.map(([name, node]) => [name, { ...node, data: neverRead, zxid: null }] as const);

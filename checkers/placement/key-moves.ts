@@ -18,7 +18,7 @@ const TIMELINES_MAX = 20;
 const MOVES_SHOWN = 2;
 const RANGES_SHOWN = 8;
 /** The columns of the table. A problem counts in the first column whose name occurs in its kind. */
-const DAMAGES = ['lost', 'stale', 'duplicated'];
+const COLUMNS = ['lost', 'stale', 'duplicated'];
 
 /** What one owner of a key logged during a move. */
 export interface MoveStep extends Pick<Mark, 'label' | 'look'> {
@@ -95,6 +95,7 @@ function withMoves(problem: Problem, places: KeyPlaces, { startedMs }: Sources):
  * even if it was before all calls, because a write can still reach the old owner.
  */
 function movesAround(moves: readonly Move[], marks: readonly Mark[], startedMs: number): Move[] {
+  // Calls are timed in nanoseconds since the start of the test, and moves in milliseconds since the epoch.
   const timesOf = (selected: readonly Mark[]): number[] =>
     selected
       .flatMap(({ from, to }) => [from, to])
@@ -103,8 +104,8 @@ function movesAround(moves: readonly Move[], marks: readonly Mark[], startedMs: 
   const first = Math.min(...times);
   const last = Math.max(...times);
   // A mark without a look is a call that succeeded and is not blamed.
-  const lastRight = Math.max(first, ...timesOf(marks.filter(({ look }) => look === undefined)));
-  const distance = (move: Move): number => Math.min(...move.map(({ time }) => Math.abs(time - lastRight)));
+  const lastCorrect = Math.max(first, ...timesOf(marks.filter(({ look }) => look === undefined)));
+  const distance = (move: Move): number => Math.min(...move.map(({ time }) => Math.abs(time - lastCorrect)));
   return moves
     .filter((move) => move.some(({ time }) => time <= last))
     .sort((a, b) => distance(a) - distance(b))
@@ -130,16 +131,16 @@ function rangesIn(history: History, places: KeyPlaces | undefined): Range[] {
 }
 
 function damageTable(ranges: readonly Range[], damages: readonly Damage[]): TableFigure {
-  const columnOf = ({ kind }: Damage): string => DAMAGES.find((word) => kind?.includes(word)) ?? 'other';
+  const columnOf = ({ kind }: Damage): string => COLUMNS.find((word) => kind?.includes(word)) ?? 'other';
   const byColumn = Map.groupBy(damages, columnOf);
-  const columns = [...new Set([...DAMAGES, ...byColumn.keys()])];
+  const columns = [...new Set([...COLUMNS, ...byColumn.keys()])];
   const damaged = columns.map(
     (column) => new Set(byColumn.get(column)?.map(({ key = null }) => canonical(key))),
   );
-  const countsOf = (keys: readonly Json[]): number[] =>
+  const countByColumn = (keys: readonly Json[]): number[] =>
     damaged.map((names) => keys.filter((key) => names.has(canonical(key))).length);
   const shown = ranges
-    .filter(([, keys]) => countsOf(keys).some((number) => number > 0))
+    .filter(([, keys]) => countByColumn(keys).some((number) => number > 0))
     .slice(0, RANGES_SHOWN);
   const rest = ranges.filter((range) => !shown.includes(range));
   if (rest.length > 0) shown.push([plural(rest.length, 'other range'), rest.flatMap(([, keys]) => keys)]);
@@ -148,6 +149,6 @@ function damageTable(ranges: readonly Range[], damages: readonly Damage[]): Tabl
     shape: 'table',
     title: 'Keys with violations, by range',
     columns: ['Range', 'Keys', ...columns.map(capitalized)],
-    rows: shown.map(([name, keys]) => [name, keys.length, ...countsOf(keys).map(cellOf)]),
+    rows: shown.map(([name, keys]) => [name, keys.length, ...countByColumn(keys).map(cellOf)]),
   };
 }

@@ -22,13 +22,14 @@ import { firstProblems } from '../common/findings.ts';
 const PROBLEMS_MAX = 10;
 const LANES_MAX = 6;
 
+/** Replays one balancer's log, entry by entry, and collects its violations. */
 export class Balancer {
   /** Only the first few have a figure. */
   readonly problems: Problem[] = [];
   requests = 0;
+  up: readonly string[] = [];
   readonly #name: string;
   readonly #epsilon: number;
-  up: readonly string[] = [];
   #now = 0;
   /** The requests in progress, by id. */
   readonly #open = new Map<string, { readonly backend: string; readonly since: number }>();
@@ -50,10 +51,10 @@ export class Balancer {
 
   /** Whether one more request would keep the backend within the bound. */
   hasRoom(backend: string): boolean {
-    return this.#loadOf(backend) < this.#boundFor(this.#total() + 1);
+    return this.#loadOf(backend) < this.#boundFor(this.#totalLoad() + 1);
   }
 
-  #total(): number {
+  #totalLoad(): number {
     return this.up.reduce((sum, node) => sum + this.#loadOf(node), 0);
   }
 
@@ -73,7 +74,7 @@ export class Balancer {
       });
       return;
     }
-    const total = this.#total();
+    const total = this.#totalLoad();
     const bound = this.#boundFor(total);
     const load = this.#loadOf(backend);
     if (load <= bound) return;

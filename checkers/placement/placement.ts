@@ -110,7 +110,7 @@ function findDisagreements([first, ...others]: readonly Placement[]): Problem[] 
 }
 
 /** Finds keys that moved although their new owner did not join and their old owner did not leave. */
-function findNeedlessMoves(before: Placement, after: Placement): Problem[] {
+function findNeedlessMoves(before: Placement, after: Placement): Problem | undefined {
   const keys = differences(before, after).filter((key) => {
     const from = before.owners.get(key);
     const to = after.owners.get(key);
@@ -119,37 +119,33 @@ function findNeedlessMoves(before: Placement, after: Placement): Problem[] {
     const added = (name: string): number => (after.members.get(name) ?? 0) - (before.members.get(name) ?? 0);
     return added(to) <= 0 && added(from) >= 0;
   });
-  if (keys.length === 0) return [];
-  return [
-    {
-      title: `Keys moved between old members from epoch ${before.epoch} to ${after.epoch}`,
-      explanation:
-        `The members changed from ${listMembers(before)} (by ${before.node}) to ${listMembers(after)} ` +
-        `(by ${after.node}). This moved ${describeKeys(keys, [before, after])}. ` +
-        'A join may move keys only to the newcomer, and a leave only the keys of the member that left.',
-      kind: 'needless moves',
-      sentence: `A membership change moved ${shareOf(keys, before)} between nodes that neither joined nor left.`,
-      ...sideBySide(keys, [before, after]),
-    },
-  ];
+  if (keys.length === 0) return undefined;
+  return {
+    title: `Keys moved between old members from epoch ${before.epoch} to ${after.epoch}`,
+    explanation:
+      `The members changed from ${listMembers(before)} (by ${before.node}) to ${listMembers(after)} ` +
+      `(by ${after.node}). This moved ${describeKeys(keys, [before, after])}. ` +
+      'A join may move keys only to the newcomer, and a leave only the keys of the member that left.',
+    kind: 'needless moves',
+    sentence: `A membership change moved ${shareOf(keys, before)} between nodes that neither joined nor left.`,
+    ...sideBySide(keys, [before, after]),
+  };
 }
 
 /** Finds keys without an owner, or with one that is not a member. */
-function findUnowned(placement: Placement): Problem[] {
+function findUnowned(placement: Placement): Problem | undefined {
   const { node, epoch, members, owners } = placement;
   const keys = [...owners].flatMap(([key, owner]) => (owner !== null && members.has(owner) ? [] : [key]));
-  if (keys.length === 0 || members.size === 0) return [];
-  return [
-    {
-      title: `Keys without an owner in epoch ${epoch}, on ${node}`,
-      explanation:
-        `${node} finds no member for ${describeKeys(keys, [placement])}. Every key must belong to a member. ` +
-        'After the last point, the hash ring must wrap around.',
-      kind: 'keys without an owner',
-      sentence: `${node} found no owner among the members for ${shareOf(keys, placement)}.`,
-      ...sideBySide(keys, [placement]),
-    },
-  ];
+  if (keys.length === 0 || members.size === 0) return undefined;
+  return {
+    title: `Keys without an owner in epoch ${epoch}, on ${node}`,
+    explanation:
+      `${node} finds no member for ${describeKeys(keys, [placement])}. Every key must belong to a member. ` +
+      'After the last point, the hash ring must wrap around.',
+    kind: 'keys without an owner',
+    sentence: `${node} found no owner among the members for ${shareOf(keys, placement)}.`,
+    ...sideBySide(keys, [placement]),
+  };
 }
 
 function findOverloads(placement: Placement): Problem[] {
@@ -210,10 +206,10 @@ export const placement: Checker = {
     const firsts = epochs.map(([first]) => first);
     const problems = [
       ...epochs.flatMap(findDisagreements),
-      ...firsts.slice(1).flatMap((after, at) => findNeedlessMoves(firsts[at], after)),
-      ...firsts.flatMap(findUnowned),
+      ...firsts.slice(1).map((after, at) => findNeedlessMoves(firsts[at], after)),
+      ...firsts.map(findUnowned),
       ...firsts.flatMap(findOverloads),
-    ];
+    ].filter((problem) => problem !== undefined);
     const outcome = problems.length === 0 ? 'every key is where it belongs' : `${problems.length} problems`;
     return requireEvidence({
       valid: problems.length === 0,

@@ -38,9 +38,9 @@ function listApplied(logs: Logs): AppliedEntry[] {
 }
 
 /** Explains different digests at one index. `group` has every `applied` entry of the same group. */
-function disagreementProblem(differing: readonly AppliedEntry[], group: readonly AppliedEntry[]): Problem {
+function explainDisagreement(differing: readonly AppliedEntry[], group: readonly AppliedEntry[]): Problem {
   const [{ index, service }] = differing;
-  const before = Math.max(0, ...group.filter((note) => note.index < index).map((note) => note.index));
+  const before = Math.max(0, ...group.map((entry) => entry.index).filter((other) => other < index));
   const sides = [...Map.groupBy(differing, ({ digest }) => digest).values()]
     .map((side) => side.map(({ node }) => node).join(', '))
     .join(', and another by ');
@@ -54,7 +54,7 @@ function disagreementProblem(differing: readonly AppliedEntry[], group: readonly
   };
 }
 
-function orderProblem({ node, entry }: LoggedEntry): Problem {
+function explainWrongOrder({ node, entry }: LoggedEntry): Problem {
   const { index = null, before = null, service }: Partial<LogEntry> = entry;
   const label = `slot ${canonical(index)}${ofService(service)} after slot ${canonical(before)}`;
   const marks = [{ from: { logged: entry.time }, label, look: 'wrong' } as const];
@@ -107,6 +107,7 @@ function findUnrequestedReads(history: History): UnrequestedRead[] {
         for (const item of [value, ...itemsOf(value)]) requested.add(canonical([key, item]));
       }
       if (operation.type !== 'ok' || !isRead(step) || value === null || wasRequested(key, value)) continue;
+      // On a key that is no register, a single value may be a counter's sum, which no client requests as such.
       const mayBeSum = !Array.isArray(value) && !registerKeys.has(canonical(key));
       if (mayBeSum) continue;
       const invented = itemsOf(value).find((item) => !wasRequested(key, item));
@@ -116,19 +117,17 @@ function findUnrequestedReads(history: History): UnrequestedRead[] {
   return found;
 }
 
-function unrequestedProblem({ operation, key, value }: UnrequestedRead): Problem {
+function explainUnrequested({ operation: { process, index }, key, value }: UnrequestedRead): Problem {
   return {
     title: `${canonical(value)} was read under ${canonical(key)}, but no client had requested it`,
     explanation:
-      `Process ${operation.process} read ${canonical(value)} under ${canonical(key)}, but no earlier operation ` +
+      `Process ${process} read ${canonical(value)} under ${canonical(key)}, but no earlier operation ` +
       'tried to put it there. Only a proposed value may be chosen.',
-    operations: [operation.index],
+    operations: [index],
     kind: 'read of a value never written',
-    sentence:
-      `Process ${operation.process} read ${show(value)} under key ${show(key)}, ` +
-      `which no client had tried to write.`,
+    sentence: `Process ${process} read ${show(value)} under key ${show(key)}, which no client had tried to write.`,
     key,
-    culprit: operation.index,
+    culprit: index,
   };
 }
 
@@ -146,10 +145,10 @@ export const agreement: Checker = {
       ...groups.flatMap((group) => {
         // Later differences follow from the first one.
         const differing = firstDifference(group, ({ digest }) => digest);
-        return differing === undefined ? [] : [disagreementProblem(differing, group)];
+        return differing === undefined ? [] : [explainDisagreement(differing, group)];
       }),
-      ...explainFirst(listLogged(logs, OUT_OF_ORDER), orderProblem, PROBLEMS_MAX),
-      ...explainFirst(findUnrequestedReads(history), unrequestedProblem, PROBLEMS_MAX),
+      ...explainFirst(listLogged(logs, OUT_OF_ORDER), explainWrongOrder, PROBLEMS_MAX),
+      ...explainFirst(findUnrequestedReads(history), explainUnrequested, PROBLEMS_MAX),
     ];
     const compared = groups
       .flatMap((group) => [...Map.groupBy(group, ({ index }) => index).values()])

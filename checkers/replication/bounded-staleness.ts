@@ -24,6 +24,7 @@ import { returnOf } from '../common/elements.ts';
 
 const READS: readonly string[] = ['read', 'get'];
 const WRITES: readonly string[] = ['write', 'put'];
+const NEVER_WRITTEN = 'returned a value that no client had begun to write';
 const ALL_MISSED =
   'Every read returned null: make sure that read and write use the same cache and the same key.';
 
@@ -48,11 +49,7 @@ function explainKey(
     title: titleOf('Unexpected value', key),
     explanation: `Operation ${invoked} is a ${text}, but no client had begun to write that value.`,
     operations: [invoked],
-    ...blame(
-      'unexpected value',
-      callAt(invoked, history),
-      'returned a value that no client had begun to write',
-    ),
+    ...blame('unexpected value', callAt(invoked, history), NEVER_WRITTEN),
   }));
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;
@@ -94,9 +91,12 @@ function findMissedWrites(calls: readonly Call[], maxNs: number): Problem[] {
   const deletes = calls.filter(
     ({ invoke, completion }) => invoke.f === 'delete' && completion?.type !== 'fail',
   );
-  const writes = calls.filter((call) => WRITES.includes(call.invoke.f) && returnOf(call) < Infinity);
+  const writes = calls.filter(
+    ({ invoke, completion }) => WRITES.includes(invoke.f) && completion?.type === 'ok',
+  );
   return calls.filter(isNullRead).flatMap((read) => {
     const visibleDeletes = deletes.filter(({ invoke }) => invoke.index < returnOf(read));
+    // A delete with an unknown outcome never ends, so it explains any later read of null.
     const lastDeleteEnd = visibleDeletes.reduce((latest, call) => Math.max(latest, returnOf(call)), -1);
     const ageOf = ({ invoke, completion = invoke }: Call): number => read.invoke.time - completion.time;
     const write = writes.find((each) => each.invoke.index > lastDeleteEnd && ageOf(each) > maxNs);
@@ -114,29 +114,30 @@ function findMissedWrites(calls: readonly Call[], maxNs: number): Problem[] {
   });
 }
 
-function check(history: History, maxNs: number, mayMiss: boolean): Verdict {
+function check(history: History, { maxStalenessMs, mayMiss }: Required<StalenessBound>): Verdict {
+  const maxNs = maxStalenessMs * NANOS_PER_MS;
   // On these keys, a read of null does not identify one write, so Δ cannot judge it.
-  const emptiedKeys = byKey(pairCalls(history)).filter(
+  const nullableKeys = byKey(pairCalls(history)).filter(
     (calls) => mayMiss || calls.some(({ invoke }) => invoke.f === 'delete'),
   );
-  const missed = mayMiss ? [] : emptiedKeys.flatMap((calls) => findMissedWrites(calls, maxNs));
-  const result = measureStaleness(withoutDeletes(history, emptiedKeys));
+  const missed = mayMiss ? [] : nullableKeys.flatMap((calls) => findMissedWrites(calls, maxNs));
+  const result = measureStaleness(withoutDeletes(history, nullableKeys));
   const { keys, why, deltaNs } = result;
   const valid = missed.length === 0 && freshness(result, maxNs);
   const found =
     missed.length === 0 ? result.summary : `${plural(missed.length, 'read')} of null missed a write.`;
   const summary = `${found} The limit is ${inUnits(maxNs)}.`;
   if (valid === 'unknown') return undecided('Not every read tells which write it saw', why ?? '');
-  const bad = keys.filter((key) => key.why === null && (key.deltaNs === null || key.deltaNs > maxNs));
+  const staleKeys = keys.filter((key) => key.why === null && (key.deltaNs === null || key.deltaNs > maxNs));
   const reads = history.filter(({ type, f }) => type === 'ok' && READS.includes(f));
   return requireEvidence({
     valid,
     summary,
-    problems: firstProblems([...missed, ...bad.flatMap((key) => explainKey(key, maxNs, history))]),
+    problems: firstProblems([...missed, ...staleKeys.flatMap((key) => explainKey(key, maxNs, history))]),
     examined: mayMiss
       ? { judged: reads.filter(({ value }) => value !== null).length, what: 'cache hits', remedy: ALL_MISSED }
       : { judged: reads.length, what: 'reads' },
-    details: { keys: keys.length, deltaNs, stale: bad.length },
+    details: { keys: keys.length, deltaNs, stale: staleKeys.length },
   });
 }
 
@@ -149,6 +150,6 @@ export function boundedStaleness({ maxStalenessMs, mayMiss = false }: StalenessB
     name: 'staleness',
     needsNoFinal: true,
     applies: (history) => history.some(({ type, f }) => type === 'ok' && f === 'read'),
-    check: (history) => check(history, maxStalenessMs * NANOS_PER_MS, mayMiss),
+    check: (history) => check(history, { maxStalenessMs, mayMiss }),
   };
 }

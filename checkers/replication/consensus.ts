@@ -40,7 +40,7 @@ type Sighting = { readonly who: string; readonly value: Json } & (
 
 interface Instance {
   readonly key: Json;
-  /** Proposals of each value, by its canonical text, in order of invocation. */
+  /** Proposals of each value, by its canonical text, in order of completion. */
   readonly proposals: Map<string, Call[]>;
   /** For each value, the clients that learned it, in order of completion, and then the nodes. */
   readonly sightings: Map<string, Sighting[]>;
@@ -75,7 +75,7 @@ class Instances extends Map<string, Instance> {
   }
 }
 
-function instancesOf(history: History, logs: Readonly<Record<string, readonly LogEntry[]>>): Instances {
+function collectInstances(history: History, logs: Readonly<Record<string, readonly LogEntry[]>>): Instances {
   const instances = new Instances();
   const completedAt = ({ completion }: Call): number => completion?.index ?? Infinity;
   const calls = pairCalls(history).filter(({ invoke: { f } }) => f === 'propose' || f === 'read');
@@ -116,7 +116,10 @@ function drawSightings(key: Json, shown: readonly Sighting[], proposals: readonl
   return { shape: 'lanes', title: `Who learned what in instance ${show(key)}`, lanes };
 }
 
-/** Leaves out what began after two values had been learned. Reports take the figure's end as the violation's time. */
+/**
+ * Leaves out what began after two values had been learned, because reports take the figure's end as the time of the
+ * violation. Each side has the witnesses of one value.
+ */
 function upToConflict(sides: readonly Sighting[][], startedMs: number | undefined): Sighting[] {
   if (startedMs === undefined) return sides.flat();
   const timeOf = ({ call, logged }: Sighting): number =>
@@ -126,8 +129,8 @@ function upToConflict(sides: readonly Sighting[][], startedMs: number | undefine
 }
 
 /** Agreement: all clients and nodes learned the same value. */
-function findDisagreement({ key, proposals, sightings }: Instance, startedMs: number | undefined): Sketch[] {
-  if (sightings.size < 2) return [];
+function findDisagreement({ key, proposals, sightings }: Instance, startedMs?: number): Sketch | undefined {
+  if (sightings.size < 2) return undefined;
   const accounts = [...sightings].map(([value, [first, ...others]]) => {
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
     return `${value} was learned by ${first.who}${more}`;
@@ -137,92 +140,83 @@ function findDisagreement({ key, proposals, sightings }: Instance, startedMs: nu
   const proposed = [...sightings.keys()].map((value) => proposals.get(value)?.at(0));
   const learned = [...sightings.values()].map(findFirstCall);
   const second = learnerOf(earlier) === learnerOf(later) ? 'also' : `${learnerOf(later)} learned`;
-  return [
-    {
-      title: `Instance ${canonical(key)} decided ${sightings.size} values`,
-      explanation: `In instance ${canonical(key)}, ${accounts.join('; ')}. An instance must decide a single value.`,
-      operations: [...new Set(indicesOf([...proposed, ...learned]))],
-      kind: 'several values decided',
-      sentence:
-        `Instance ${show(key)} may decide only one value, ` +
-        `but ${learnerOf(earlier)} learned ${show(earlier.value)} and ${second} ${show(later.value)}.`,
-      key,
-      nodes: nodesOf(sides.flat()),
-      draw: () => drawSightings(key, upToConflict(sides, startedMs)),
-    },
-  ];
+  return {
+    title: `Instance ${canonical(key)} decided ${sightings.size} values`,
+    explanation: `In instance ${canonical(key)}, ${accounts.join('; ')}. An instance must decide a single value.`,
+    operations: [...new Set(indicesOf([...proposed, ...learned]))],
+    kind: 'several values decided',
+    sentence:
+      `Instance ${show(key)} may decide only one value, ` +
+      `but ${learnerOf(earlier)} learned ${show(earlier.value)} and ${second} ${show(later.value)}.`,
+    key,
+    nodes: nodesOf(sides.flat()),
+    draw: () => drawSightings(key, upToConflict(sides, startedMs)),
+  };
 }
 
 function explainInvalid(proposals: readonly Call[]): string {
   if (proposals.length === 0) return 'it was never proposed';
   const haveAllFailed = proposals.every(({ completion }) => completion?.type === 'fail');
-  return haveAllFailed
-    ? 'its proposal failed, so it certainly did not take part'
-    : 'its proposal began later';
+  if (haveAllFailed) return 'its proposal failed, so it certainly did not take part';
+  return 'its proposal began later';
 }
 
 /** Validity: a value that was learned had been proposed before, by a proposal that did not fail. */
-function findUnproposed({ key, proposals, sightings }: Instance, value: string): Sketch[] {
+function findUnproposed({ key, proposals, sightings }: Instance, value: string): Sketch | undefined {
   const learners = sightings.get(value) ?? [];
   const seen = findFirstCall(learners);
   const attempts = proposals.get(value) ?? [];
   const canBeSource = ({ invoke, completion }: Call): boolean =>
     completion?.type !== 'fail' && invoke.index < (seen?.completion.index ?? Infinity);
-  if (attempts.some(canBeSource)) return [];
+  if (attempts.some(canBeSource)) return undefined;
   const [first] = learners;
   const shown = pickWitnesses(learners);
   const why = explainInvalid(attempts);
-  return [
-    {
-      title: `Instance ${canonical(key)} decided ${value}, which was not proposed`,
-      explanation: `In instance ${canonical(key)}, ${first.who} learned ${value}, but ${why}.`,
-      operations: indicesOf([seen, ...firstAndLast(attempts)]),
-      kind: 'decided value not proposed',
-      sentence: `In instance ${show(key)}, ${learnerOf(first)} learned ${show(first.value)}, but ${why}.`,
-      key,
-      nodes: nodesOf(shown),
-      draw: () => drawSightings(key, shown, firstAndLast(attempts)),
-    },
-  ];
+  return {
+    title: `Instance ${canonical(key)} decided ${value}, which was not proposed`,
+    explanation: `In instance ${canonical(key)}, ${first.who} learned ${value}, but ${why}.`,
+    operations: indicesOf([seen, ...firstAndLast(attempts)]),
+    kind: 'decided value not proposed',
+    sentence: `In instance ${show(key)}, ${learnerOf(first)} learned ${show(first.value)}, but ${why}.`,
+    key,
+    nodes: nodesOf(shown),
+    draw: () => drawSightings(key, shown, firstAndLast(attempts)),
+  };
 }
 
 /** Finds lost decisions: a read that begins after a client learned the decision must find it. */
-function findLostDecision({ key, undecided, sightings }: Instance, value: string): Sketch[] {
+function findLostDecision({ key, undecided, sightings }: Instance, value: string): Sketch | undefined {
   const seen = findFirstCall(sightings.get(value));
   const late = undecided.find(({ invoke }) => seen !== undefined && invoke.index > seen.completion.index);
-  if (seen === undefined || late === undefined) return [];
+  if (seen === undefined || late === undefined) return undefined;
   const decision = show(seen.completion.value);
-  return [
-    {
-      title: `Instance ${canonical(key)} lost its decision`,
-      explanation:
-        `Process ${seen.invoke.process} learned at operation ${seen.completion.index} that instance ` +
-        `${canonical(key)} had decided ${value}. Process ${late.invoke.process} began to read later, ` +
-        `at operation ${late.invoke.index}, and found no decision.`,
-      operations: indicesOf([seen, late]),
-      window: [seen.completion.time, late.completion?.time ?? late.invoke.time],
-      kind: 'lost decision',
-      sentence:
-        `${subjectOf(late)} found no decision, though process ${seen.invoke.process} had learned ${decision} ` +
-        `${earlierWords(seen, late)}.`,
-      mismatch: { expected: decision, got: 'nothing' },
-      ...sketchCalls(
-        'The decision, and the read that missed it',
-        [late, callWords(late)],
-        [[seen, `${seen.invoke.f} → ${decision}`]],
-      ),
-    },
-  ];
+  return {
+    title: `Instance ${canonical(key)} lost its decision`,
+    explanation:
+      `Process ${seen.invoke.process} learned at operation ${seen.completion.index} that instance ` +
+      `${canonical(key)} had decided ${value}. Process ${late.invoke.process} began to read later, ` +
+      `at operation ${late.invoke.index}, and found no decision.`,
+    operations: indicesOf([seen, late]),
+    window: [seen.completion.time, late.completion?.time ?? late.invoke.time],
+    kind: 'lost decision',
+    sentence:
+      `${subjectOf(late)} found no decision, though process ${seen.invoke.process} had learned ${decision} ` +
+      `${earlierWords(seen, late)}.`,
+    mismatch: { expected: decision, got: 'nothing' },
+    ...sketchCalls(
+      'The decision, and the read that missed it',
+      [late, callWords(late)],
+      [[seen, `${seen.invoke.f} → ${decision}`]],
+    ),
+  };
 }
 
-function problemsOf(instance: Instance, startedMs: number | undefined): Sketch[] {
-  return [
-    ...findDisagreement(instance, startedMs),
-    ...[...instance.sightings.keys()].flatMap((value) => [
-      ...findUnproposed(instance, value),
-      ...findLostDecision(instance, value),
-    ]),
-  ];
+function findProblems(instance: Instance, startedMs: number | undefined): Sketch[] {
+  const byValue = [...instance.sightings.keys()].flatMap((value) => [
+    findUnproposed(instance, value),
+    findLostDecision(instance, value),
+  ]);
+  return [findDisagreement(instance, startedMs), ...byValue].filter((problem) => problem !== undefined);
 }
 
 /**
@@ -232,9 +226,9 @@ function problemsOf(instance: Instance, startedMs: number | undefined): Sketch[]
 export const consensus: Checker & Named<'consensus'> = {
   name: 'consensus',
   check(history, { logs, startedMs }) {
-    const instances = instancesOf(history, logs);
+    const instances = collectInstances(history, logs);
     const decided = [...instances.values()].filter(({ sightings }) => sightings.size > 0);
-    const problems = decided.flatMap((instance) => problemsOf(instance, startedMs));
+    const problems = decided.flatMap((instance) => findProblems(instance, startedMs));
     const checked = `${decided.length} of ${instances.size} instances decided`;
     const verdict = judgeSketches(problems, checked, 'each decided one proposed value and kept it');
     return examinedBy(VOCABULARY, history, decided.length, verdict);

@@ -66,15 +66,15 @@ function judge(calls: readonly Call[], lastFault: number): Verdict {
   const lastDisturbed = lastDisturbance(calls, lastFault);
   const comparisons = calls.filter(({ invoke }) => invoke.f === 'copies');
   const finalComparisons = comparisons.filter(({ invoke }) => invoke.index > lastDisturbed);
-  const siblings = comparisons.flatMap(readSnapshot).flatMap(siblingsIn);
+  const copies = comparisons.flatMap(readSnapshot).flatMap(parseCopies);
   const replicas = Object.keys(finalComparisons.flatMap(readSnapshot).at(-1)?.copies ?? {}).length;
   const found = verdictOn(
     plural(replicas, 'replica'),
     [
-      finding('different', findDifference(finalComparisons), explain('replicas differ')),
-      finding('superseded', siblings.flatMap(findSuperseded), explain('replaced version kept')),
-      finding('repeated', siblings.flatMap(findRepeated), explain('duplicated version')),
-      finding('ambiguous', findAmbiguous(siblings), explain('version with two values')),
+      finding('different', findDifference(finalComparisons), (flaw) => explain('replicas differ', flaw)),
+      finding('superseded', copies.flatMap(findSuperseded), (flaw) => explain('replaced version kept', flaw)),
+      finding('repeated', copies.flatMap(findRepeated), (flaw) => explain('duplicated version', flaw)),
+      finding('ambiguous', findAmbiguous(copies), (flaw) => explain('version with two values', flaw)),
     ],
     { replicas },
   );
@@ -97,6 +97,7 @@ function findDifference(comparisons: readonly Call[]): Flaw[] {
   const other = others.find(([, copy]) => !equal(copy, first[1]));
   const waitedNs = (call.completion?.time ?? 0) - comparisons[0].invoke.time;
   const didAllRespond = shown.length === comparisons.length;
+  // A comparison that succeeded claims that the copies are equal, so a difference counts at once.
   const isDue = call.completion?.type === 'ok' || (waitedNs >= LIMIT_NS && didAllRespond);
   if (other === undefined || !isDue) return [];
   const { key = null } = call.invoke;
@@ -110,7 +111,7 @@ function findDifference(comparisons: readonly Call[]): Flaw[] {
 
 /** Names the siblings that only one of two nodes has, or else both copies. */
 function differenceWords(snapshot: Snapshot, [a, b]: readonly [string, string]): string {
-  const copies = siblingsIn(snapshot);
+  const copies = parseCopies(snapshot);
   const namesOn = (node: string): string[] =>
     copies.find((copy) => copy.node === node)?.siblings.map(named) ?? [];
   const describeExtra = (node: string, other: string): string[] => {
@@ -128,7 +129,7 @@ interface Copy {
   readonly siblings: readonly Sibling[];
 }
 
-function siblingsIn({ call, copies }: Snapshot): Copy[] {
+function parseCopies({ call, copies }: Snapshot): Copy[] {
   return Object.entries(copies).map(([node, copy]) => {
     const items = Array.isArray(copy) ? (copy as readonly Json[]) : [];
     const siblings = items.filter((item) => isJsonObject(item) && 'dot' in item && 'past' in item);
@@ -141,20 +142,13 @@ function findSuperseded({ call, node, siblings }: Copy): Flaw[] {
     const newer = siblings.find(({ past }) => covers(past, old.dot));
     if (newer === undefined) return [];
     const text = `${node} still shows ${named(old)}, though ${named(newer)} replaces it.`;
-    return {
-      value: old.value,
-      title: `Version ${old.dot.join('/')} was replaced`,
-      text,
-      nodes: [node],
-      call,
-    };
+    const title = `Version ${old.dot.join('/')} was replaced`;
+    return { value: old.value, title, text, nodes: [node], call };
   });
 }
 
 function covers(past: Sibling['past'], [source, number]: Sibling['dot']): boolean {
-  const ranges = Object.entries(past).flatMap(([name, sourceRanges]) =>
-    name === source ? sourceRanges : [],
-  );
+  const ranges = Object.hasOwn(past, source) ? past[source] : [];
   return ranges.some(([first, last]) => number >= first && number <= last);
 }
 
@@ -192,7 +186,7 @@ function named({ dot, value }: Sibling): string {
 
 /** A table of the copies, starting with those of `nodes`. */
 function copiesTable(shown: Snapshot, nodes: readonly string[]): TableFigure {
-  const rows = siblingsIn(shown)
+  const rows = parseCopies(shown)
     .sort((a, b) => Number(nodes.includes(b.node)) - Number(nodes.includes(a.node)))
     .map(({ node, siblings }) => {
       const whole = equal(shown.copies[node], []) ? 'nothing' : show(shown.copies[node]);
@@ -202,11 +196,9 @@ function copiesTable(shown: Snapshot, nodes: readonly string[]): TableFigure {
   return { shape: 'table', title: 'What each replica holds', columns: ['Replica', 'Copy'], rows };
 }
 
-function explain(kind: string): (flaw: Flaw) => Problem {
-  return ({ title, text, sentence = text, nodes, call }) => {
-    const figures = readSnapshot(call).map((shown) => copiesTable(shown, nodes));
-    return { title, explanation: text, operations: entriesOf([call]), kind, sentence, nodes, figures };
-  };
+function explain(kind: string, { title, text, sentence = text, nodes, call }: Flaw): Problem {
+  const figures = readSnapshot(call).map((shown) => copiesTable(shown, nodes));
+  return { title, explanation: text, operations: entriesOf([call]), kind, sentence, nodes, figures };
 }
 
 /** Fails if replicas still have different values at the end. `unknown` if their copies could not be compared. */

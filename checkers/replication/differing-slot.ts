@@ -63,6 +63,7 @@ function commandsIn({ node, index, time, commands }: AppliedEntry): Content[] {
   });
 }
 
+/** The two different contents that were applied first. */
 function sidesOf(contents: readonly Content[]): Side[] {
   const inOrder = contents.toSorted((a, b) => a.time - b.time);
   return [...Map.groupBy(inOrder, ({ text }) => text).values()].slice(0, 2);
@@ -142,7 +143,7 @@ export function explainDigests(
     group.flatMap(commandsIn).filter((command) => command.index <= index),
     ({ text }) => text,
   );
-  const sides = sidesOf(commands ?? differing.map((note) => ({ ...note, text: note.digest })));
+  const sides = sidesOf(commands ?? differing.map((entry) => ({ ...entry, text: entry.digest })));
   const [[earlier], [later]] = sides;
   const slot = `slot ${earlier.index}${ofService(service)}`;
   const nodes = [...new Set([earlier.node, later.node])];

@@ -20,7 +20,7 @@ import { findAudit, waitsIn } from '../../harness/history/recovery.ts';
 import type { Figure, Lane, Mark } from '../../harness/history/figure.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
-import { errorWords } from '../standard/errors.ts';
+import { errorWords } from '../standard/error-kinds.ts';
 import { firstAndLast } from '../common/sketch.ts';
 
 const seconds = (ns: number): string => `${(ns / NANOS_PER_SECOND).toFixed(2)} s`;

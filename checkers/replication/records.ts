@@ -101,6 +101,7 @@ function checkFile(calls: readonly Call[]): { missed: Missed[]; unread: Placed[]
     if (!hasAnswer(call)) continue;
     if (isReturn && call.invoke.f === 'append') unread.push(placedBy(call));
     if (isReturn || call.invoke.f !== 'read') continue;
+    // This read begins now, so it must show the records that were acknowledged since the last read began.
     const added = unread.splice(0);
     for (const record of added) expected.add(record);
     const text = textOf(call.completion);
@@ -125,6 +126,7 @@ function explain({ value, offset, append, read }: Missed): Problem {
       ? `has only ${plural(text.length, 'byte')}`
       : `has ${show(text.slice(offset, offset + value.length))} there`;
   const record = beginning(value);
+  const caption = `The record at offset ${offset}`;
   const did = `missed the record ${record}, which had been acknowledged ${earlierWords(append, read)}`;
   return {
     title: `Record ${record} was lost`,
@@ -134,13 +136,7 @@ function explain({ value, offset, append, read }: Missed): Problem {
     operations: entriesOf([append, read]),
     ...blame('lost record', read, did),
     mismatch: mismatchOf(value, offset, text),
-    figures: [
-      labelledCalls(
-        `The record at offset ${offset}`,
-        [append, `append ${record}`],
-        [read, 'read without it'],
-      ),
-    ],
+    figures: [labelledCalls(caption, [append, `append ${record}`], [read, 'read without it'])],
   };
 }
 
@@ -186,19 +182,14 @@ function explainDamaged(line: Element, append: Call, read: Answered): Problem {
   const found = line.value as string;
   const record = beginning(written);
   const { expected, got } = mismatchOf(written, 0, found);
+  const caption = 'A record and its damaged copy';
   return {
     ...unexpected('Record', line),
     ...blame('unexpected record', read, `returned the record ${record} with other bytes than were appended`),
     operations: entriesOf([append, read]),
     labels: labelRead(read, `has a damaged ${record}`),
     mismatch: { expected: `${expected} of the record`, got: written.startsWith(found) ? 'its end' : got },
-    figures: [
-      labelledCalls(
-        'A record and its damaged copy',
-        [append, `append ${record}`],
-        [read, 'read with other bytes'],
-      ),
-    ],
+    figures: [labelledCalls(caption, [append, `append ${record}`], [read, 'read with other bytes'])],
   };
 }
 

@@ -35,11 +35,8 @@ function areSimilarNames(a: string, b: string): boolean {
 
 /** The number of values that the call shares with the row. */
 function countShared({ invoke, completion }: Call, row: Json): number {
-  const scalars = listScalars({
-    key: invoke.key ?? null,
-    value: invoke.value,
-    result: completion?.value ?? null,
-  });
+  const { key = null, value: argument } = invoke;
+  const scalars = listScalars({ key, value: argument, result: completion?.value ?? null });
   return listScalars(row).filter(([column, text]) =>
     scalars.some(
       ([name, value]) => value === text && (!isCommonValue(text) || areSimilarNames(column, name)),
@@ -57,9 +54,12 @@ function findSuspects(history: History, row: Json, [from, to]: readonly [number,
   const likely = possible.filter((_, at) => scores[at] === best);
   const recent = likely.filter((call) => endOf(call) >= from);
   const suspects = recent.length > 0 ? recent : likely;
-  if (suspects.length <= 2) return suspects;
-  // A race needs a request that others overtake, so the slowest one is the best guess.
-  const durationOf = (call: Call): number => Math.min(to, endOf(call)) - call.invoke.time;
+  return suspects.length <= 2 ? suspects : pickLikelyRace(suspects, to);
+}
+
+/** The slowest suspect that overlaps others, with those others: a race needs a request that others overtake. */
+function pickLikelyRace(suspects: readonly Call[], violatedNs: number): Call[] {
+  const durationOf = (call: Call): number => Math.min(violatedNs, endOf(call)) - call.invoke.time;
   const overlap = (a: Call, b: Call): boolean =>
     a !== b && a.invoke.time <= endOf(b) && b.invoke.time <= endOf(a);
   const slowest = suspects.toSorted((a, b) => durationOf(b) - durationOf(a)).slice(0, SLOWEST_COMPARED);
@@ -114,11 +114,8 @@ function whyUntested(outcome: InvariantOutcome): Record<'why' | 'remedy', string
     };
   const empty = `${nameTables(emptyTables)} stayed empty`;
   const remedy = 'Add operations that change this data, or correct the query.';
-  if (!hasChanged)
-    return {
-      why: `the data that it reads never changed${emptyTables.length === 0 ? '' : `: ${empty}`}`,
-      remedy,
-    };
+  const detail = emptyTables.length === 0 ? '' : `: ${empty}`;
+  if (!hasChanged) return { why: `the data that it reads never changed${detail}`, remedy };
   return emptyTables.length === 0 ? undefined : { why: `it reads data that is missing: ${empty}`, remedy };
 }
 
@@ -130,10 +127,9 @@ function explainUntested(outcome: InvariantOutcome): Problem[] {
   const untested = whyUntested(outcome);
   if (untested === undefined) return [];
   const { why, remedy } = untested;
-  const sentence = `The invariant "${outcome.name}" was not tested, because ${why}.`;
-  return [
-    { title: `Invariant "${outcome.name}" not tested`, sentence, explanation: `${sentence} ${remedy}` },
-  ];
+  const { name } = outcome;
+  const sentence = `The invariant "${name}" was not tested, because ${why}.`;
+  return [{ title: `Invariant "${name}" not tested`, sentence, explanation: `${sentence} ${remedy}` }];
 }
 
 /** A check that held on a second try had read an inconsistent snapshot, or had an error. That is not a violation. */

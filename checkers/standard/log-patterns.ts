@@ -50,18 +50,25 @@ const DEFAULT_PATTERNS: readonly LogPattern[] = [
 /** The most different messages of one pattern on one node that become problems. */
 const MESSAGES_MAX = 50;
 /** The most matches with one message on one node that the report shows. The rest are counted. */
-const SHOWN = 3;
+const MATCHES_SHOWN = 3;
 /** Characters of a message that fit into a sentence. */
 const MESSAGE_MAX = 80;
 const TRACES_SHOWN = 5;
 /** Fields that usually repeat a part of the stack. */
 const IN_STACK: ReadonlySet<string> = new Set(['stack', 'message', 'error', 'at']);
 
+interface Match {
+  readonly line: number;
+  readonly pattern: LogPattern;
+  readonly entry: LogEntry;
+}
+
 function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   if (level !== undefined && entry.level !== level) return false;
   if (event !== undefined && entry.event !== event) return false;
   if (text === undefined) return true;
-  if (text !== ASSERTION) return text.test(canonical(withoutQuotedText(entry)));
+  const isAssertionPattern = text === ASSERTION;
+  if (!isAssertionPattern) return text.test(canonical(withoutQuotedText(entry)));
   // A fault, such as a failing disk, may entitle a node to abort. The fields are searched one by one, because turning
   // each entry into JSON would take most of this checker's time.
   return entry['mayAbort'] !== true && hasFailedAssertion(withoutQuotedText(entry));
@@ -87,16 +94,13 @@ function hasFailedAssertion(value: Json): boolean {
 
 function firstLine({ message, error, text, stack }: Partial<LogEntry>): string {
   const nested = isJsonObject(error) ? error['message'] : undefined;
-  return (
-    [message, error, nested, text, stack].find((field) => typeof field === 'string')?.split('\n', 1)[0] ?? ''
-  );
+  const firstText = [message, error, nested, text, stack].find((field) => typeof field === 'string');
+  return firstText?.split('\n', 1)[0] ?? '';
 }
 
 function describeEvent(entry: LogEntry): string {
-  const { event } = entry;
   const line = firstLine(entry);
-  if (line === '') return `"${event}"`;
-  return `"${event}" (${shorten(line)})`;
+  return line === '' ? `"${entry.event}"` : `"${entry.event}" (${shorten(line)})`;
 }
 
 function shorten(line: string): string {
@@ -125,13 +129,7 @@ function entryWords({ line, entry }: Match): string {
 /** The first matches, without those that only repeat an earlier one. */
 function distinct(found: readonly Match[]): Match[] {
   const alike = Map.groupBy(found, ({ entry }) => canonical({ ...entry, time: null, stack: null, at: null }));
-  return [...alike.values()].slice(0, SHOWN).map(([first]) => first);
-}
-
-interface Match {
-  readonly line: number;
-  readonly pattern: LogPattern;
-  readonly entry: LogEntry;
+  return [...alike.values()].slice(0, MATCHES_SHOWN).map(([first]) => first);
 }
 
 const markOf = ({ entry }: Match): Mark => ({
@@ -140,7 +138,7 @@ const markOf = ({ entry }: Match): Mark => ({
   look: 'wrong',
 });
 
-function findMatches(node: string, log: readonly LogEntry[], patterns: readonly LogPattern[]): Problem[] {
+function explainMatches(node: string, log: readonly LogEntry[], patterns: readonly LogPattern[]): Problem[] {
   const found = log.flatMap((entry, position): Match[] => {
     // The checker `assertions` judges these entries.
     if (isAssertion(entry) || isDeclaration(entry)) return [];
@@ -159,7 +157,7 @@ function findMatches(node: string, log: readonly LogEntry[], patterns: readonly 
     const shown = distinct(group).map(entryWords);
     const more = group.length > shown.length ? `, and ${group.length - shown.length} more` : '';
     const stack = stackIn(entry);
-    const lanes = [{ name: node, node, marks: group.slice(0, SHOWN).map(markOf) }];
+    const lanes = [{ name: node, node, marks: group.slice(0, MATCHES_SHOWN).map(markOf) }];
     return {
       title: `${node} logged ${pattern.what}`,
       explanation: `In the log of ${node}, ${shown.join('; ')}${more}.`,
@@ -208,25 +206,20 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
     check(_history, { logs }) {
       const nodes = Object.entries(logs);
       const lines = nodes.reduce((sum, [, log]) => sum + log.length, 0);
+      if (lines === 0) {
+        const explanation = "The nodes' logs are empty or were not collected, so there is nothing to check.";
+        const problem = { title: 'No logs', explanation };
+        return { valid: 'unknown', summary: 'There are no logs.', problems: [problem] };
+      }
       // A run has the standard checker beside a user's own, which must not report the same again.
       const isStandard = patterns === DEFAULT_PATTERNS;
       const problems = [
         ...(isStandard ? nodes.flatMap(([node, log]) => listReportedBugs(node, log)) : []),
-        ...nodes.flatMap(([node, log]) => findMatches(node, log, patterns)),
+        ...nodes.flatMap(([node, log]) => explainMatches(node, log, patterns)),
       ];
       const notes = isStandard && problems.length === 0 ? describeTraces(nodes) : [];
-      if (lines === 0) {
-        const explanation = "The nodes' logs are empty or were not collected, so there is nothing to check.";
-        return {
-          valid: 'unknown',
-          summary: 'There are no logs.',
-          problems: [{ title: 'No logs', explanation }],
-        };
-      }
-      const found =
-        problems.length === 0
-          ? 'no suspicious entries'
-          : `${plural(new Set(problems.map(({ kind }) => kind)).size, 'kind')} of suspicious entries`;
+      const kinds = new Set(problems.map(({ kind }) => kind)).size;
+      const found = kinds === 0 ? 'no suspicious entries' : `${plural(kinds, 'kind')} of suspicious entries`;
       const summary = `${formatCount(lines)} lines in the logs of ${plural(nodes.length, 'node')}: ${found}.`;
       return {
         valid: problems.length === 0,

@@ -1,5 +1,5 @@
 /** Explains what the recovery audit found: the nodes or keys, their error, and the fault after which it began. */
-import { canonical } from '../../harness/base/json.ts';
+import { canonical, type Json } from '../../harness/base/json.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { capitalized, formatCount, formatList, spanWords } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
@@ -26,10 +26,10 @@ export function explainAudit(audit: Marked<AuditResult>, history: History): Find
   if (outages.length > 0)
     return [{ valid: false, problem: explainOutages(groupOutages(outages), audit, faultSpans(history)) }];
   if (unread.length === 0) return [];
-  const keys = listKeys(unread.map((key) => (key === null ? {} : { key })));
+  const keys = describeKeys(unread.filter((key) => key !== null));
   const problem = {
     title: 'Acknowledged writes were not read back',
-    sentence: `No final operation succeeded${keys && ` on ${keys}`}, so acknowledged writes may be lost.`,
+    sentence: `No final operation succeeded${onKeys(keys)}, so acknowledged writes may be lost.`,
     explanation: 'The time for the final operations ran out. Raise --recovery-limit.',
   };
   return [{ valid: 'unknown', problem }];
@@ -44,32 +44,31 @@ function explainOutages(
   const [first] = outages;
   const nodes = [...new Set(outages.flatMap(({ node }) => node ?? []))].sort();
   const functions = [...new Set(outages.map(({ f }) => f))].sort();
-  const keys = listKeys(outages, stuckKeyCount);
+  const stuckKeys = outages.map(({ key }) => key).filter((key) => key !== undefined);
+  const keys = describeKeys(stuckKeys, stuckKeyCount);
   const unserved =
     nodes.length === 0
       ? `No node served ${functions.join(' or ')}`
       : `${formatList(nodes)} served no ${functions.join(' and no ')}`;
-  const error = shorten(first.error);
-  const { title, kind, situation, rule } = classify(first, nodes, keys, faults.length > 0);
+  const { title, kind, situation, rule } = classify(first, { nodes, keys, hadFaults: faults.length > 0 });
   const firstOfEach = byNode.map(([earliest]) => earliest);
-  const onset = first.away === undefined ? describeOnsets(firstOfEach, faults) : '';
-  const outage = `${unserved}${keys && ` on ${keys}`} for at least ${spanWords(limitMs * NANOS_PER_MS)}`;
-  const others =
-    otherKeyCount === undefined
-      ? ''
-      : ` At least these keys are stuck: the audit could not try ${formatCount(otherKeyCount)} more.`;
+  const duration = spanWords(limitMs * NANOS_PER_MS);
+  const sentences = [
+    `${unserved}${onKeys(keys)} for at least ${duration}, ${situation}: "${shorten(first.error)}".`,
+  ];
+  // If the audit itself took nodes away, their absence is the cause, and not an earlier fault.
+  if (first.away === undefined) sentences.push(...describeOnsets(firstOfEach, faults));
+  if (otherKeyCount !== undefined)
+    sentences.push(
+      `At least these keys are stuck: the audit could not try ${formatCount(otherKeyCount)} more.`,
+    );
   const lanes = firstOfEach
-    .map(({ node, f, error: nodeError, failedNs }): Lane => {
-      const marks = [
-        { from: failedNs, to: time, label: `${f}: ${shorten(nodeError)}`, look: 'wrong' } as const,
-      ];
-      return node === undefined ? { name: 'clients', marks } : { name: node, node, marks };
-    })
+    .map((outage) => drawOutage(outage, time))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   return {
     title,
     kind,
-    sentence: `${outage}, ${situation}: "${error}".${onset}${others}`,
+    sentence: sentences.join(' '),
     explanation: `${rule} If the system needs more time, raise --recovery-limit.`,
     operations: outages.flatMap(({ operation }) => operation ?? []).slice(0, KEYS_NAMED_MAX),
     // The cause lies between the last success and the first failure.
@@ -79,22 +78,29 @@ function explainOutages(
   };
 }
 
+function drawOutage({ node, f, error, failedNs }: Outage, endNs: number): Lane {
+  const marks = [{ from: failedNs, to: endNs, label: `${f}: ${shorten(error)}`, look: 'wrong' } as const];
+  return node === undefined ? { name: 'clients', marks } : { name: node, node, marks };
+}
+
+const onKeys = (keys: string | undefined): string => (keys === undefined ? '' : ` on ${keys}`);
+
 const shorten = (error: string): string =>
   error.length > ERROR_MAX ? `${error.slice(0, ERROR_MAX)}…` : error;
 
 /** Nodes that stopped after the same fault share a sentence. */
-function describeOnsets(outages: readonly Outage[], faults: readonly FaultSpan[]): string {
-  const groups = [...Map.groupBy(outages, (outage) => describeOnset(outage, faults)).values()];
-  const nameNodes = (alike: readonly Outage[]): string | undefined =>
-    groups.length === 1 ? undefined : formatList(alike.flatMap(({ node }) => node ?? []).sort());
-  return groups.map((alike) => describeOnset(alike[0], faults, nameNodes(alike))).join('');
+function describeOnsets(outages: readonly Outage[], faults: readonly FaultSpan[]): string[] {
+  const byCause = Map.groupBy(outages, (outage) => describeCause(outage, faults));
+  return [...byCause].flatMap(([cause, alike]) => {
+    if (cause === undefined) return [];
+    const nodes = formatList(alike.flatMap(({ node }) => node ?? []).sort());
+    return byCause.size === 1 ? `That began after ${cause}.` : `On ${nodes}, that began after ${cause}.`;
+  });
 }
 
 function classify(
   { away, isUnread, f }: Outage,
-  nodes: readonly string[],
-  keys: string,
-  hadFaults: boolean,
+  { nodes, keys, hadFaults }: { nodes: readonly string[]; keys: string | undefined; hadFaults: boolean },
 ): Record<'title' | 'kind' | 'situation' | 'rule', string> {
   const situation = hadFaults ? 'though all faults were healed' : 'though no fault was injected';
   const mayFail = `If a healthy system may reject "${f}" for this long, list it in the workload's \`mayFail\`.`;
@@ -122,7 +128,7 @@ function classify(
       rule: `A node must serve again what it has served beside the other nodes. ${mayFail}`,
     };
   return {
-    title: `${capitalized(keys || 'the system')} did not recover`,
+    title: `${capitalized(keys ?? 'the system')} did not recover`,
     kind: 'key did not recover',
     situation,
     rule: `Each key must be served again after the faults. ${mayFail}`,
@@ -130,37 +136,40 @@ function classify(
 }
 
 /**
- * For example `the keys 0, 4 and 8`, or `150 keys (such as 1, 3, 5, 7 and 9)`. Empty if the operations have no keys.
+ * For example `the keys 0, 4 and 8`, or `150 keys (such as 1, 3, 5, 7 and 9)`. Undefined if there are no keys.
  *
- * @param count the number of keys, if the outages name only some
+ * @param count the number of all affected keys, if `keys` has only some
  */
-function listKeys(outages: readonly Pick<Outage, 'key'>[], count?: number): string {
-  const keys = new Map(
-    outages.flatMap(({ key }) => (key === undefined ? [] : [[canonical(key), key] as const])),
-  );
-  const names = [...keys.values()].map(showKey).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+function describeKeys(keys: readonly Json[], count?: number): string | undefined {
+  if (keys.length === 0) return undefined;
+  const distinct = new Map(keys.map((key) => [canonical(key), key]));
+  const names = [...distinct.values()]
+    .map(showKey)
+    .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const total = count ?? names.length;
   const named = formatList(names.slice(0, KEYS_NAMED_MAX));
-  if (names.length === 0) return '';
   return total > KEYS_NAMED_MAX
     ? `${formatCount(total)} keys (such as ${named})`
     : `the key${total === 1 ? '' : 's'} ${named}`;
 }
 
-/** Names the fault that most likely caused an outage: the last that hit its node, or else the last before it began. */
-export function describeOnset(
+/**
+ * Names the fault that most likely caused an outage. That is the last one that hit its node (at `hitNs`), or else the
+ * last one that was active between the last success and the first failure, or else the last one before the failure.
+ */
+export function describeCause(
   { servedNs = 0, failedNs, hitNs }: Pick<Outage, 'servedNs' | 'failedNs' | 'hitNs'>,
   faults: readonly FaultSpan[],
-  node?: string,
-): string {
+): string | undefined {
   const earlier = faults.filter(({ start }) => start <= (hitNs ?? failedNs));
-  const between = hitNs === undefined ? earlier.filter(({ end }) => end >= servedNs) : [];
-  const last = between.at(-1) ?? earlier.at(-1);
-  if (last === undefined) return '';
+  const sinceSuccess = hitNs === undefined ? earlier.filter(({ end }) => end >= servedNs) : [];
+  const last = sinceSuccess.at(-1) ?? earlier.at(-1);
+  if (last === undefined) return undefined;
   const name = typeof last.kind === 'string' ? `${last.family}:${last.kind}` : last.family;
-  const others = between.length > 1 ? `, the last of ${between.length} faults since the last success` : '';
-  const subject = node === undefined ? 'That' : `On ${node}, that`;
-  return ` ${subject} began after the fault ${name} at ${spanWords(last.start)}${others}.`;
+  const fault = `the fault ${name} at ${spanWords(last.start)}`;
+  return sinceSuccess.length > 1
+    ? `${fault}, the last of ${sinceSuccess.length} faults since the last success`
+    : fault;
 }
 
 /**
@@ -168,6 +177,7 @@ export function describeOnset(
  * deposed leader. It counts as deposed if another node is known to lead, or has begun to serve only since the faults.
  */
 export function explainSilentNodes({ nodes, keyCount }: AuditResult): Finding[] {
+  // `before` and `after` count a node's successes before the first fault and after the last one.
   const silent = nodes
     .filter(({ before, after, isFollower }) => before >= SERVED_BEFORE_MIN && after === 0 && !isFollower)
     .map(({ node }) => node);

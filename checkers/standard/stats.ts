@@ -5,7 +5,7 @@
 import { formatCount } from '../../harness/base/words.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { countOutcomes, type History, type OutcomeCounts } from '../../harness/history/operation.ts';
-import { commonestError } from './errors.ts';
+import { commonestError } from './error-kinds.ts';
 
 const NONE: OutcomeCounts = { ok: 0, fail: 0, info: 0 };
 

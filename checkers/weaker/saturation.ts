@@ -113,13 +113,10 @@ function isInitialValue({ calls, object, machines }: SequentialProblem, call: nu
   return machine.step(machine.initial, machine.classOf(read)) !== ILLEGAL;
 }
 
-/** Matches reads with writes, as far as this is certain. `garbage` is a read of a value that no client wrote. */
-function matchReads(problem: SequentialProblem): {
-  readonly known: ReadsFrom;
-  readonly garbage: number | undefined;
-} {
+/** Matches reads with writes, as far as this is certain. */
+function matchReads(problem: SequentialProblem): Pick<Saturation, 'readsFrom' | 'garbage'> {
   const { calls, object } = problem;
-  const accesses = calls.map((call) => accessOf(call, true));
+  const accesses = calls.map(accessOf);
   const { writers, seen, ambiguous } = indexValues(problem, accesses);
   const known = { source: new Int32Array(calls.length).fill(NOTHING), writes: new Uint8Array(calls.length) };
   let garbage: number | undefined;
@@ -128,12 +125,13 @@ function matchReads(problem: SequentialProblem): {
     const { reads, writes } = access;
     if (writes !== undefined) known.writes[call] = 1;
     const wasSeen = writes !== undefined && seen.has(nameOf(object[call], writes));
+    // A crashed compare-and-set has certainly read its expected value only if some call saw what it wrote.
     if (reads === undefined || !(isCompleted(problem, call) || wasSeen)) continue;
     const writer = writers.get(nameOf(object[call], reads));
     if (writer === undefined && !isInitialValue(problem, call, reads)) garbage ??= call;
     known.source[call] = writer ?? INITIAL;
   }
-  return { known, garbage };
+  return { readsFrom: known, garbage };
 }
 
 class Saturator {
@@ -143,8 +141,10 @@ class Saturator {
   readonly #graph: ConstraintGraph<Reason>;
   /** For each object, the positions of its writes by session, ascending. */
   readonly #writes: readonly Map<number, number[]>[];
-  /** For each write, its last read in each session. The initial value of an object has the key `-1 - object`. */
+  /** For each write, its last read in each session. */
   readonly #lastReads = new Map<number, Map<number, number>>();
+  /** For each object, the last read of its initial value in each session. */
+  readonly #lastInitialReads = new Map<number, Map<number, number>>();
   /** 1 for each call whose constraints were propagated to all later calls, with both rules applied. */
   readonly #settled: Uint8Array;
   readonly before: Int32Array;
@@ -159,9 +159,7 @@ class Saturator {
     this.#settled = new Uint8Array(calls.length);
     this.before = new Int32Array(calls.length * this.#sessions);
     for (let call = 0; call < calls.length; call++) this.#addCall(call);
-    for (const [source, reads] of this.#lastReads) {
-      if (source < 0) this.#orderInitialReads(-1 - source, reads);
-    }
+    for (const [object, reads] of this.#lastInitialReads) this.#orderInitialReads(object, reads);
   }
 
   /** Returns a cycle. Undefined if nothing new follows, or if the time is up. */
@@ -180,6 +178,7 @@ class Saturator {
   }
 
   #settle(call: number): void {
+    // A rule may raise this call's own clock, which clears the flag again.
     while (this.#settled[call] === 0) {
       this.#settled[call] = 1;
       this.#applyRules(call);
@@ -194,10 +193,12 @@ class Saturator {
     if (starts[callSession] !== call) this.#graph.add(call - 1, call, SESSION_ORDER);
     if (this.#known.writes[call] === 1) addTo(this.#writes[object[call]], callSession, call);
     const source = this.#known.source[call];
-    if (source === NOTHING) return;
-    if (source !== INITIAL) this.#graph.add(source, call, READS_FROM);
-    const version = source === INITIAL ? -1 - object[call] : source;
-    this.#lastReads.getOrInsertComputed(version, () => new Map()).set(callSession, call);
+    if (source === INITIAL) {
+      this.#lastInitialReads.getOrInsertComputed(object[call], () => new Map()).set(callSession, call);
+    } else if (source !== NOTHING) {
+      this.#graph.add(source, call, READS_FROM);
+      this.#lastReads.getOrInsertComputed(source, () => new Map()).set(callSession, call);
+    }
   }
 
   /** Reads of an object's initial value come before all writes to it. */
@@ -205,9 +206,7 @@ class Saturator {
     for (const writes of this.#writes[object].values()) {
       const [first] = writes;
       if (!this.#happened(first)) continue;
-      for (const read of reads.values()) {
-        if (first !== read) this.#graph.add(read, first, VERSION_ORDER);
-      }
+      for (const read of reads.values()) if (first !== read) this.#graph.add(read, first, VERSION_ORDER);
     }
   }
 
@@ -238,12 +237,13 @@ class Saturator {
   #applyRules(call: number): void {
     const source = this.#known.source[call];
     const writes = this.#known.writes[call] === 1 && this.#happened(call);
-    if (source < 0 && !writes) return;
+    const readsWrite = source !== INITIAL && source !== NOTHING;
+    if (!readsWrite && !writes) return;
     for (const [session, places] of this.#writes[this.#problem.object[call]]) {
       const write = this.#lastBefore(call, session, places);
       if (write === undefined) continue;
       // First rule: a write that precedes this read also precedes the write that it saw.
-      if (source >= 0 && write !== source) this.#require(write, source, { why: 'version order', read: call });
+      if (readsWrite && write !== source) this.#require(write, source, { why: 'version order', read: call });
       // Second rule: the reads of a write that precedes this write also precede it.
       const reads = writes ? this.#lastReads.get(write) : undefined;
       for (const read of reads?.values() ?? []) this.#require(read, call, VERSION_ORDER);
@@ -274,8 +274,8 @@ class Saturator {
 export function saturate(problem: SequentialProblem, remainingMs: () => number): Saturation | undefined {
   if (!REGISTERS.includes(problem.model)) return undefined;
   if (problem.calls.length * sessionCount(problem) > CLOCKS_MAX) return undefined;
-  const { known, garbage } = matchReads(problem);
-  const saturator = new Saturator(problem, known);
+  const { readsFrom, garbage } = matchReads(problem);
+  const saturator = new Saturator(problem, readsFrom);
   const cycle = garbage === undefined ? saturator.run(remainingMs) : undefined;
-  return { cycle, garbage, before: saturator.before, readsFrom: known };
+  return { cycle, garbage, before: saturator.before, readsFrom };
 }

@@ -89,7 +89,8 @@ class Progress {
   }
 
   /** Marks the current configuration as visited. True if it is new. */
-  enter(): boolean {
+  markVisited(): boolean {
+    // Ids are given out in order, so a new configuration gets the former size as its id.
     const { size } = this.#configurations;
     return this.#configurations.idOf(this.#positions.id, this.#states.id) === size;
   }
@@ -208,14 +209,19 @@ class Search {
   readonly #progress: Progress;
   readonly #goal: number;
   readonly #frames: Frame[] = [];
-  readonly #checkLimits: () => 'deadline' | 'memory' | undefined;
+  readonly #problem: SequentialProblem;
+  readonly #limits: SequentialLimits;
+  #exceededLimit: 'deadline' | 'memory' | undefined;
+  #attempts = 0;
+  #stepsAtLastCheck = -1;
   #longest: readonly number[] = [];
   #longestCompleted = -1;
 
   constructor(problem: SequentialProblem, saturation: Saturation | undefined, limits: SequentialLimits) {
     this.#progress = new Progress(problem, saturation);
     this.#goal = problem.calls.filter(({ returned }) => returned !== undefined).length;
-    this.#checkLimits = limitCheck(problem, this.#progress, limits);
+    this.#problem = problem;
+    this.#limits = limits;
   }
 
   run(): SequentialOutcome {
@@ -237,11 +243,27 @@ class Search {
     return this.#outcome('found');
   }
 
-  /** Tries the next calls of the current configuration, unless it was entered before. */
+  /** Queues the next calls of the current configuration. If it was visited before, backtracks to `depth` instead. */
   #enter(depth: number): void {
     this.#progress.takePure(() => this.#checkLimits() !== undefined);
-    if (this.#progress.enter()) this.#frames.push({ depth, candidates: this.#progress.candidates() });
+    if (this.#progress.markVisited()) this.#frames.push({ depth, candidates: this.#progress.candidates() });
     else if (this.#progress.completed < this.#goal) this.#backTo(depth);
+  }
+
+  /** Returns the limit that was exceeded, if any. Measuring costs time, so most calls skip it. */
+  #checkLimits(): 'deadline' | 'memory' | undefined {
+    const { stepsAsked } = this.#progress;
+    const isDue = ++this.#attempts % ATTEMPTS_PER_TIME_CHECK === 0;
+    if (this.#exceededLimit === undefined && (isDue || stepsAsked !== this.#stepsAtLastCheck)) {
+      this.#stepsAtLastCheck = stepsAsked;
+      if (this.#limits.remainingMs() < 0) this.#exceededLimit = 'deadline';
+      else if (isDue && this.#countBytes() > this.#limits.memoryBytes) this.#exceededLimit = 'memory';
+    }
+    return this.#exceededLimit;
+  }
+
+  #countBytes(): number {
+    return this.#problem.machines.reduce((sum, machine) => sum + machine.bytes, this.#progress.bytes);
   }
 
   #backTo(depth: number): void {
@@ -269,26 +291,4 @@ export function searchSequential(
   limits: SequentialLimits,
 ): SequentialOutcome {
   return new Search(problem, saturation, limits).run();
-}
-
-/** Returns a function that tells whether a limit was exceeded. It checks only now and then, because that costs time. */
-function limitCheck(
-  { machines }: SequentialProblem,
-  progress: Progress,
-  { remainingMs, memoryBytes }: SequentialLimits,
-): () => 'deadline' | 'memory' | undefined {
-  let attempts = 0;
-  let asked = -1;
-  let end: 'deadline' | 'memory' | undefined;
-  return () => {
-    const isDue = ++attempts % ATTEMPTS_PER_TIME_CHECK === 0;
-    if (end !== undefined || (!isDue && progress.stepsAsked === asked)) return end;
-    asked = progress.stepsAsked;
-    if (remainingMs() < 0) end = 'deadline';
-    else if (isDue) {
-      const bytes = machines.reduce((sum, machine) => sum + machine.bytes, progress.bytes);
-      if (bytes > memoryBytes) end = 'memory';
-    }
-    return end;
-  };
 }

@@ -97,9 +97,7 @@ const NOTHING_FOUND: Found = {
 /** The next completed call of each session after this order. */
 function nextCalls(problem: SequentialProblem, order: readonly number[]): ClientCall[] {
   const positions = problem.starts.slice(0, sessionCount(problem));
-  for (const call of order) {
-    positions[problem.session[call]]++;
-  }
+  for (const call of order) positions[problem.session[call]]++;
   return [...positions].flatMap((call, session) => {
     const next = call < problem.starts[session + 1] ? problem.calls[call] : undefined;
     return next?.returned === undefined ? [] : [next];
@@ -114,9 +112,8 @@ function describeOutcome(
   const found = { ...NOTHING_FOUND, order: invocations, configurations };
   if (end === 'found') return { ...found, valid: true };
   const stuck = nextCalls(problem, order).map(evidenceOf);
-  return end === 'none'
-    ? { ...found, valid: false, stuck }
-    : { ...found, valid: 'unknown', why: GAVE_UP[end], stuck };
+  if (end === 'none') return { ...found, valid: false, stuck };
+  return { ...found, valid: 'unknown', why: GAVE_UP[end], stuck };
 }
 
 type Step = NonNullable<Saturation['cycle']>[number];
@@ -124,6 +121,7 @@ type Step = NonNullable<Saturation['cycle']>[number];
 /** The cycle, with consecutive steps along one session's order merged into one. */
 function mergeSessionSteps(cycle: readonly Step[]): Step[] {
   const isSessionOrder = ({ reason }: Step): boolean => reason.why === 'session order';
+  // Begin outside a session's order, so that no run of such steps wraps around the end of the list.
   const begin = cycle.findIndex((step) => !isSessionOrder(step));
   const steps: Step[] = [];
   for (const step of [...cycle.slice(begin), ...cycle.slice(0, begin)]) {
@@ -143,9 +141,8 @@ function decide(
   const problem = sequentialProblem(calls, model, init);
   const saturation = saturate(problem, limits.remainingMs);
   const at = (call: number): OperationEvidence => evidenceOf(problem.calls[call]);
-  if (saturation?.garbage !== undefined) {
+  if (saturation?.garbage !== undefined)
     return { ...NOTHING_FOUND, valid: false, garbage: at(saturation.garbage) };
-  }
   if (saturation?.cycle !== undefined) {
     const cycle = mergeSessionSteps(saturation.cycle).map(({ before, after, reason: { why, read } }) => ({
       before: at(before),
@@ -158,7 +155,10 @@ function decide(
   return describeOutcome(problem, searchSequential(problem, saturation, limits));
 }
 
-/** The verdict, and the key that fails by itself, if one was found. A method returns false to get another turn. */
+/**
+ * The verdict, and the key that fails by itself, if one was found. Three methods take turns until one of them stores
+ * a verdict in `found`. A method returns false if its time ran out, and then gets another turn.
+ */
 function decideInTurns(
   calls: readonly ClientCall[],
   options: SequentialOptions,
@@ -173,6 +173,7 @@ function decideInTurns(
   const isSettled = (): boolean => found.valid !== 'unknown';
 
   const linearizeKeys: Method = (remainingMs) => {
+    // A later turn continues with the first key that has no entry yet.
     for (const next of keys.slice(orders.length)) {
       const order = linearization(next.calls, { model, init }, { memoryBytes, remainingMs });
       if (order === undefined && remainingMs() <= 0) return false;
@@ -230,7 +231,10 @@ export function checkSequential(history: History, options: SequentialOptions): S
   const calls = clientCalls(isBuiltIn(model) ? markRefusals(history) : history);
   const completed = calls.filter(({ returned }) => returned !== undefined).length;
   const toResult = (found: Found, key: Json): SequentialResult => {
-    const examined = examinedAnswers(found.valid === 'unknown' ? 0 : observingIn(calls, options), model);
+    const examined = examinedAnswers(
+      found.valid === 'unknown' ? 0 : countObservingCalls(calls, options),
+      model,
+    );
     const result = { ...found, key, completed, crashed: calls.length - completed, examined };
     return { ...result, summary: summaryOf(result, model) };
   };
@@ -244,34 +248,33 @@ export function checkSequential(history: History, options: SequentialOptions): S
   }
 }
 
-function observingIn(allCalls: readonly ClientCall[], { model, init }: SequentialOptions): number {
+function countObservingCalls(allCalls: readonly ClientCall[], { model, init }: SequentialOptions): number {
   return byKey(allCalls).reduce((sum, { calls }) => {
     return sum + countObserving(model, init, { length: calls.length, operation: (place) => calls[place] });
   }, 0);
 }
 
 function summaryOf(result: Omit<SequentialResult, 'summary'>, model: Model): string {
-  const { valid, why, completed, key, cycle, garbage, stuck } = result;
+  const { valid, why, completed, key } = result;
   const total = plural(completed, 'operation');
   if (valid === true) return `Sequentially consistent: ${total} fit the model ${model.name}.`;
   if (valid === 'unknown')
     return `Sequential consistency is unknown: ${why ?? ''} (model ${model.name}, ${total}).`;
   const where = key === null ? '' : ` on key ${show(key)}`;
-  return `Not sequentially consistent${where}: ${causeOf()} (model ${model.name}, ${total}).`;
+  return `Not sequentially consistent${where}: ${describeCause(result)} (model ${model.name}, ${total}).`;
+}
 
-  function causeOf(): string {
-    if (garbage !== null)
-      return `${garbage.text} (index ${garbage.invoked}) returned a value that no client wrote`;
-    if (cycle.length > 0) {
-      const circle = cycle.map(({ before, read }) => {
-        const because = read === null ? '' : `, by ${named(read)},`;
-        return `${named(before)}${because} must come before `;
-      });
-      return `${circle.join('')}${named(cycle[0].before)}`;
-    }
-    const next = stuck.map(named).join(', ');
-    return `no order explains the results; after the longest valid order, none of these can come next: ${next}`;
+function describeCause({ garbage, cycle, stuck }: Found): string {
+  if (garbage !== null) return `${named(garbage)} returned a value that no client wrote`;
+  if (cycle.length > 0) {
+    const circle = cycle.map(({ before, read }) => {
+      const because = read === null ? '' : `, by ${named(read)},`;
+      return `${named(before)}${because} must come before `;
+    });
+    return `${circle.join('')}${named(cycle[0].before)}`;
   }
+  const next = stuck.map(named).join(', ');
+  return `no order explains the results; after the longest valid order, none of these can come next: ${next}`;
 }
 
 const named = ({ text, invoked }: OperationEvidence): string => `${text} (index ${invoked})`;

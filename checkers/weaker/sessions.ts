@@ -9,8 +9,7 @@
  *   monotonic writes      the session's writes are versions in the order in which it made them;
  *   writes follow reads   a write makes a later version than those that the session's earlier reads saw.
  *
- * A session consists of the operations of one client process, and ends when an operation crashes. Compare-and-set
- * counts as a read and then a write.
+ * Compare-and-set counts as a read and then a write.
  *
  * The check uses only what the responses prove, so it is the weakest reading: a guarantee is broken only if no
  * version order at all keeps it. Each guarantee makes some versions come before others, and a version order exists
@@ -115,7 +114,7 @@ class SessionWalk {
   /** Positions of own writes that are certainly older versions than an earlier own write. */
   readonly #overtaken = new Set<number>();
   /** Whether two own writes must each come before the other. Then no further constraint is needed for a cycle. */
-  #contradicted = false;
+  #hasCycle = false;
 
   constructor(graph: ConstraintGraph<Reason>) {
     this.#graph = graph;
@@ -152,16 +151,15 @@ class SessionWalk {
    * one. Adding stops once two writes must each come before the other, which keeps their number linear.
    */
   #readBackOwn(call: ClientCall, version: number, place: number): void {
-    this.#contradicted ||= this.#overtaken.has(place);
+    this.#hasCycle ||= this.#overtaken.has(place);
+    // An earlier read of this version has already added the constraints up to this position.
     const known = this.#readBack.get(place) ?? place;
-    for (let later = known + 1; later < this.#ownWrites.length && !this.#contradicted; later++) {
+    for (let later = known + 1; later < this.#ownWrites.length && !this.#hasCycle; later++) {
       const laterWrite = this.#ownWrites[later];
-      this.#graph.add(laterWrite.version, version, {
-        guarantee: 'read your writes',
-        operations: [laterWrite.call, call],
-      });
+      const reason: Reason = { guarantee: 'read your writes', operations: [laterWrite.call, call] };
+      this.#graph.add(laterWrite.version, version, reason);
       this.#overtaken.add(later);
-      this.#contradicted = this.#readBack.has(later);
+      this.#hasCycle = this.#readBack.has(later);
     }
     this.#readBack.set(place, this.#ownWrites.length - 1);
   }
@@ -190,7 +188,7 @@ class SessionWalk {
   }
 }
 
-function constraintsOf(versions: readonly Version[]): ConstraintGraph<Reason> {
+function buildConstraints(versions: readonly Version[]): ConstraintGraph<Reason> {
   const graph = new ConstraintGraph<Reason>(versions.length);
   const accesses = new Map<ClientCall, Access>();
   const accessOf = (call: ClientCall): Access => accesses.getOrInsert(call, { call });
@@ -216,8 +214,8 @@ const SUBSETS: readonly (readonly Guarantee[])[] = Array.from({ length: 2 ** GUA
   GUARANTEES.filter((_guarantee, place) => (bits >> place) % 2 === 1),
 ).sort((a, b) => a.length - b.length);
 
-function conflictsOf({ key, versions }: VersionedKey): SessionConflict[] {
-  const graph = constraintsOf(versions);
+function findConflicts({ key, versions }: VersionedKey): SessionConflict[] {
+  const graph = buildConstraints(versions);
   if (graph.cycle() === undefined) return [];
   const conflicts: SessionConflict[] = [];
   for (const guarantees of SUBSETS) {
@@ -237,14 +235,15 @@ function withoutHelpers(
   cycle: readonly Constraint<Reason>[],
   versions: readonly Version[],
 ): VersionConstraint[] {
-  const begin = cycle.findIndex(({ before }) => before < versions.length);
+  const isVersion = (node: number): boolean => node < versions.length;
+  const begin = cycle.findIndex(({ before }) => isVersion(before));
   const constraints: VersionConstraint[] = [];
   let from: number | undefined;
   let operations: ClientCall[] = [];
   for (const { before, after, reason } of [...cycle.slice(begin), ...cycle.slice(0, begin)]) {
     from ??= before;
     operations.push(...reason.operations);
-    if (after >= versions.length) continue;
+    if (!isVersion(after)) continue;
     constraints.push({
       before: versions[from].value,
       after: versions[after].value,
@@ -268,13 +267,11 @@ function withoutHelpers(
 export function checkSessions(history: History, { init }: { readonly init?: Json } = {}): SessionResult {
   const keys = versionedKeys(history, { init, cas: true });
   const unknown = keys.find(({ why, miss }) => why !== null || miss !== undefined);
-  const conflicts = keys.filter(({ why }) => why === null).flatMap(conflictsOf);
+  const conflicts = keys.filter(({ why }) => why === null).flatMap(findConflicts);
   const garbage = keys.flatMap((key) => key.garbage.map(evidenceOf));
   const withoutConflict: Validity = unknown === undefined ? true : 'unknown';
-  const verdictOn = (guarantee: Guarantee): Validity =>
-    conflicts.some(({ guarantees }) => guarantees.length === 1 && guarantees[0] === guarantee)
-      ? false
-      : withoutConflict;
+  const brokenAlone = conflicts.flatMap(({ guarantees }) => (guarantees.length === 1 ? guarantees : []));
+  const verdictOn = (guarantee: Guarantee): Validity => !brokenAlone.includes(guarantee) && withoutConflict;
   const valid = worst([withoutConflict, conflicts.length === 0 && garbage.length === 0]);
   const result = {
     valid,

@@ -107,28 +107,25 @@ function findConflict(zones: readonly Zone[], deltaNs: number): Conflict | undef
 }
 
 /** The smallest Δ at which no two zones conflict, and two zones that conflict at any smaller Δ. */
-function smallestDelta(zones: readonly Zone[]): {
-  readonly deltaNs: number;
-  readonly conflict: Conflict | undefined;
-} {
+function smallestDelta(zones: readonly Zone[]): { deltaNs: number; conflict: Conflict | undefined } {
   let conflict = findConflict(zones, 0);
   if (conflict === undefined) return { deltaNs: 0, conflict };
   // The answer lies between `low` and `high`. `low` is always the χ of some conflict, so it is exact once none is left.
   let low = deltaOf(conflict);
   let high = zones.reduce((latest, { lastRead }) => Math.max(latest, lastRead?.invokedAt ?? 0), low);
   for (;;) {
-    const left = findConflict(zones, low);
-    if (left === undefined) return { deltaNs: low, conflict };
-    conflict = left;
-    low = deltaOf(left);
+    const atLow = findConflict(zones, low);
+    if (atLow === undefined) return { deltaNs: low, conflict };
+    conflict = atLow;
+    low = deltaOf(atLow);
     const middle = Math.floor(low + (high - low) / 2);
     if (middle <= low) continue;
-    const beyond = findConflict(zones, middle);
-    if (beyond === undefined) {
+    const atMiddle = findConflict(zones, middle);
+    if (atMiddle === undefined) {
       high = middle;
     } else {
-      conflict = beyond;
-      low = deltaOf(beyond);
+      conflict = atMiddle;
+      low = deltaOf(atMiddle);
     }
   }
 }
@@ -160,14 +157,8 @@ export function measureStaleness(history: History, { init }: { readonly init?: J
   const why = unknown === undefined ? null : `key ${show(unknown.key)}: ${unknown.why ?? ''}`;
   const hasGarbage = keys.some(({ garbage }) => garbage.length > 0);
   const deltaNs = hasGarbage ? null : keys.reduce((largest, key) => Math.max(largest, key.deltaNs ?? 0), 0);
-  return {
-    valid,
-    why,
-    deltaNs,
-    summary: summaryOf(keys, valid, deltaNs),
-    examined: examinedReads(versioned),
-    keys,
-  };
+  const summary = summaryOf(keys, valid, deltaNs);
+  return { valid, why, deltaNs, summary, examined: examinedReads(versioned), keys };
 }
 
 /** Whether no read was staler than `maxNs`. Unknown if some key's Δ is unknown and all other keys are fresh enough. */

@@ -4,17 +4,15 @@
  * written before it? So a read may lag behind by one version, and no more. 1-atomic means linearizable. Keys are
  * independent.
  *
- * The algorithm is limited backtracking, based on LBT in the paper. Only the zones of the versions matter
- * (zones.ts). A version whose first return is before another version's write comes before that version. And if a
- * version is read after the first return of a later version, that later version must be its direct successor,
- * because two later versions are one too many.
+ * The algorithm is LBT (limited backtracking) from the paper, on the zones of the versions. It has two rules:
  *
- * The order is built from its end. The last version forces its predecessor if that one was still read after the
- * first return of the last one, and so on. When nothing is forced, an epoch ends. What is left is a smaller history
- * that does not depend on the versions already taken off. Any part of a 2-atomic history is 2-atomic, so an epoch
- * that ended well is never taken back. Only the first choice of an epoch is free, among versions whose writes were
- * concurrent. All choices are tried side by side, with a limit on the steps that doubles, so the time is O(c n)
- * after sorting, where c is the number of concurrent writes.
+ * 1. A version whose first return is before another version's write comes before that version.
+ * 2. If a version is read after the first return of a later version, it must be that version's direct predecessor.
+ *
+ * The order is built from its end. By rule 2, the last version may force its predecessor, and so on. Such a chain is an
+ * *epoch*, and it ends when nothing is forced. The versions that remain do not depend on it, so a finished epoch is
+ * never undone. The only choice is the version that begins an epoch, among c concurrent writes. After sorting, the
+ * time is O(c n).
  */
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import { worst, type Examined, type Validity } from '../../harness/history/checker.ts';
@@ -76,19 +74,17 @@ class Ranking {
     }
   }
 
-  /** The first zone, or the head if none is left. */
-  get first(): number {
-    return this.after(this.#next.length - 1);
+  /** The first zone other than these two, or undefined if there is none. */
+  firstExcept(excluded: number, alsoExcluded = excluded): number | undefined {
+    const head = this.#next.length - 1;
+    let zone = this.#next[head];
+    while (zone === excluded || zone === alsoExcluded) zone = this.#next[zone];
+    return zone === head ? undefined : zone;
   }
 
-  /** The first zone other than this one. */
-  firstBeside(zone: number): number {
-    return this.first === zone ? this.after(zone) : this.first;
-  }
-
-  /** The zone after this one, or the head. */
-  after(zone: number): number {
-    return this.#next[zone];
+  *[Symbol.iterator](): Generator<number> {
+    const head = this.#next.length - 1;
+    for (let zone = this.#next[head]; zone !== head; zone = this.#next[zone]) yield zone;
   }
 
   remove(zone: number): void {
@@ -104,24 +100,21 @@ class Ranking {
   }
 }
 
-/** Special values for the predecessor of the last zone, when no particular zone is forced. */
-const ANY = -1;
-const IMPOSSIBLE = -2;
+/** What must precede a zone if it is the last one: a certain zone, or any zone. `impossible`: it cannot be last. */
+type Predecessor = number | 'any' | 'impossible';
 
-/** The order of versions, built from its end. */
-class Order {
-  readonly #size: number;
+/** The zones that have no place in the order yet, by their numbers. */
+class RemainingZones {
   readonly #writeInvoked: Float64Array;
   readonly #firstReturn: Float64Array;
   readonly #lastRead: Float64Array;
   readonly #byWrite: Ranking;
   readonly #byReturn: Ranking;
   readonly #byRead: Ranking;
-  #left: number;
+  #count: number;
 
   constructor(zones: readonly Zone[]) {
-    this.#size = zones.length;
-    this.#left = zones.length;
+    this.#count = zones.length;
     this.#writeInvoked = Float64Array.from(zones, ({ writeInvoked }) => writeInvoked);
     this.#firstReturn = Float64Array.from(zones, ({ firstReturn }) => firstReturn);
     this.#lastRead = Float64Array.from(zones, ({ lastRead }) => lastRead?.invoked ?? -Infinity);
@@ -130,108 +123,100 @@ class Order {
     this.#byRead = new Ranking(this.#lastRead);
   }
 
-  get isComplete(): boolean {
-    return this.#left === 0;
+  get isEmpty(): boolean {
+    return this.#count === 0;
   }
 
-  remaining(): number[] {
-    const zones: number[] = [];
-    for (let zone = this.#byReturn.first; zone < this.#size; zone = this.#byReturn.after(zone))
-      zones.push(zone);
-    return zones.sort((a, b) => a - b);
+  list(): number[] {
+    return [...this.#byReturn].sort((a, b) => a - b);
   }
 
-  candidates(): number[] {
-    const found: number[] = [];
-    for (let zone = this.#byReturn.first; zone < this.#size; zone = this.#byReturn.after(zone)) {
-      if (this.#mayBeLast(zone)) found.push(zone);
-      // If the latest write began after this zone's return, it also began after the earlier returns that follow.
-      else if (zone !== this.#byWrite.first) break;
-    }
-    return found;
-  }
-
-  /** Removes one epoch that begins with one of these zones. False if none of them works. */
-  takeEpoch(candidates: readonly number[]): boolean {
-    let remaining = candidates;
-    for (let steps = 1; remaining.length > 0; steps *= 2) {
-      const undecided: number[] = [];
-      for (const candidate of remaining) {
-        const taken: number[] = [];
-        const next = this.#follow(candidate, steps, taken);
-        if (next === ANY) return true;
-        for (const zone of taken.reverse()) this.#putBack(zone);
-        if (next !== IMPOSSIBLE) undecided.push(candidate);
+  /**
+   * Removes one epoch, or returns false if there is none. The candidates are tried in turns, with a limit on the
+   * length that doubles, so that a long chain which fails cannot cost much more than the chain which succeeds.
+   */
+  removeEpoch(): boolean {
+    let candidates = this.#listPossibleLast();
+    for (let lengthMax = 1; candidates.length > 0; lengthMax *= 2) {
+      const unfinished: number[] = [];
+      for (const candidate of candidates) {
+        const outcome = this.#tryEpoch(candidate, lengthMax);
+        if (outcome === 'removed') return true;
+        if (outcome === 'too long') unfinished.push(candidate);
       }
-      remaining = undecided;
+      candidates = unfinished;
     }
     return false;
   }
 
-  /** Removes this zone and those that it forces, at most `steps` in all. Returns the next zone, ANY or IMPOSSIBLE. */
-  #follow(zone: number, steps: number, taken: number[]): number {
-    let next = zone;
-    while (next >= 0 && taken.length < steps) {
-      const current = next;
-      next = this.#findPredecessor(current);
-      if (next === IMPOSSIBLE) break;
-      this.#takeOff(current);
-      taken.push(current);
+  #listPossibleLast(): number[] {
+    const found: number[] = [];
+    const [latestWrite] = this.#byWrite;
+    for (const zone of this.#byReturn) {
+      if (this.#mayBeLast(zone)) found.push(zone);
+      // If the latest write began after this zone's return, it also began after the earlier returns that follow.
+      else if (zone !== latestWrite) break;
     }
-    return next;
+    return found;
   }
 
-  /** The zone that must come right before this one if this one is the last of the remaining zones. */
-  #findPredecessor(zone: number): number {
-    if (!this.#mayBeLast(zone)) return IMPOSSIBLE;
-    const firstReturn = this.#firstReturn[zone];
-    const isReadLater = (other: number): boolean => other < this.#size && this.#lastRead[other] > firstReturn;
-    const forced = this.#byRead.firstBeside(zone);
-    if (!isReadLater(forced)) return ANY;
-    // A version that is read later must be the direct predecessor, and only one version can be.
-    const following = this.#byRead.after(forced);
-    const second = following === zone ? this.#byRead.after(zone) : following;
-    return isReadLater(second) ? IMPOSSIBLE : forced;
+  /** Removes this zone and those that it forces. Restores them unless the epoch ends within `lengthMax` zones. */
+  #tryEpoch(last: number, lengthMax: number): 'removed' | 'impossible' | 'too long' {
+    const removed: number[] = [];
+    let next: Predecessor = last;
+    while (typeof next === 'number' && removed.length < lengthMax) {
+      const zone: number = next;
+      next = this.#findPredecessor(zone);
+      this.#remove(zone);
+      removed.push(zone);
+    }
+    if (next === 'any') return 'removed';
+    for (const zone of removed.reverse()) this.#restore(zone);
+    return next === 'impossible' ? 'impossible' : 'too long';
   }
 
-  /** Whether no other remaining write began after this zone's first return. */
+  /** Applies rule 2. Two other zones that are both read later cannot both be the direct predecessor. */
+  #findPredecessor(zone: number): Predecessor {
+    if (!this.#mayBeLast(zone)) return 'impossible';
+    const isReadLater = (other: number | undefined): other is number =>
+      other !== undefined && this.#lastRead[other] > this.#firstReturn[zone];
+    const latestRead = this.#byRead.firstExcept(zone);
+    if (!isReadLater(latestRead)) return 'any';
+    return isReadLater(this.#byRead.firstExcept(zone, latestRead)) ? 'impossible' : latestRead;
+  }
+
+  /** Applies rule 1: no other remaining write may have begun after this zone's first return. */
   #mayBeLast(zone: number): boolean {
-    const latest = this.#byWrite.firstBeside(zone);
-    return latest >= this.#size || this.#writeInvoked[latest] < this.#firstReturn[zone];
+    const latest = this.#byWrite.firstExcept(zone);
+    return latest === undefined || this.#writeInvoked[latest] < this.#firstReturn[zone];
   }
 
-  #takeOff(zone: number): void {
-    this.#left--;
+  #remove(zone: number): void {
+    this.#count--;
     for (const ranking of [this.#byWrite, this.#byReturn, this.#byRead]) ranking.remove(zone);
   }
 
-  #putBack(zone: number): void {
-    this.#left++;
+  #restore(zone: number): void {
+    this.#count++;
     for (const ranking of [this.#byWrite, this.#byReturn, this.#byRead]) ranking.restore(zone);
   }
 }
 
-/**
- * Empty if the zones are 2-atomic. Otherwise the zones that remain when no order can be continued, in order of
- * first return.
- */
-function stuckZones(zones: readonly Zone[]): readonly Zone[] {
-  const order = new Order(zones);
-  while (!order.isComplete) {
-    if (!order.takeEpoch(order.candidates())) return order.remaining().map((zone) => zones[zone]);
+/** The zones that remain when no epoch can be removed, in order of first return. Empty if all are 2-atomic. */
+function findStuckZones(zones: readonly Zone[]): readonly Zone[] {
+  const remaining = new RemainingZones(zones);
+  while (!remaining.isEmpty) {
+    if (!remaining.removeEpoch()) return remaining.list().map((zone) => zones[zone]);
   }
   return [];
 }
 
-const isTwoAtomic = (zones: readonly Zone[]): boolean => stuckZones(zones).length === 0;
+const isTwoAtomic = (zones: readonly Zone[]): boolean => findStuckZones(zones).length === 0;
 
 /** A conflict of at most this many versions is minimized by leaving them out one at a time. */
-const ONE_BY_ONE = 200;
+const ONE_BY_ONE_MAX = 200;
 
-/**
- * The smallest number, at most `most`, at which the monotone condition holds. Small numbers are tried first, because
- * they cost less.
- */
+/** The least number up to `most` at which the monotone condition holds. It tries small, cheap numbers first. */
 function findLeast(most: number, holds: (number: number) => boolean): number {
   let low = 0;
   let high = Math.min(most, 1);
@@ -242,17 +227,14 @@ function findLeast(most: number, holds: (number: number) => boolean): number {
   return firstIndexWhere(low, high, holds);
 }
 
-/**
- * A few of these zones that are not 2-atomic by themselves. Leaving out zones is safe, because any part of a
- * 2-atomic history is 2-atomic.
- */
+/** A few of these zones that still conflict. Leaving out zones cannot create a conflict. */
 function minimizeConflict(stuck: readonly Zone[]): readonly Zone[] {
   // Find the shortest suffix that fails, and then the shortest prefix of that.
   const suffixLength = findLeast(stuck.length, (kept) => !isTwoAtomic(stuck.slice(stuck.length - kept)));
   const suffix = stuck.slice(stuck.length - suffixLength);
   const prefixLength = findLeast(suffixLength, (kept) => !isTwoAtomic(suffix.slice(0, kept)));
   let needed = suffix.slice(0, prefixLength);
-  if (needed.length > ONE_BY_ONE) return needed;
+  if (needed.length > ONE_BY_ONE_MAX) return needed;
   for (const zone of needed) {
     const without = needed.filter((other) => other !== zone);
     if (!isTwoAtomic(without)) needed = without;
@@ -264,7 +246,7 @@ function checkKey({ key, why, versions, garbage }: VersionedKey): KeyTwoAtomicit
   const found = { key, why, conflict: [], garbage: garbage.map(evidenceOf) };
   if (why !== null) return { ...found, valid: 'unknown' };
   if (garbage.length > 0) return { ...found, valid: false };
-  const stuck = stuckZones(zonesOf(versions));
+  const stuck = findStuckZones(zonesOf(versions));
   if (stuck.length === 0) return { ...found, valid: true };
   return { ...found, valid: false, conflict: minimizeConflict(stuck).map(zoneEvidence) };
 }
@@ -286,10 +268,10 @@ export function checkTwoAtomicity(
   const valid = worst(keys.map((key) => key.valid));
   const unknown = keys.find((key) => key.why !== null);
   const why = unknown === undefined ? null : `key ${show(unknown.key)}: ${unknown.why ?? ''}`;
-  return { valid, why, summary: summaryOf(keys, valid), examined: examinedReads(versioned), keys };
+  return { valid, why, summary: summarize(keys, valid), examined: examinedReads(versioned), keys };
 }
 
-function summaryOf(keys: readonly KeyTwoAtomicity[], valid: Validity): string {
+function summarize(keys: readonly KeyTwoAtomicity[], valid: Validity): string {
   if (valid === true)
     return `2-atomic: on ${plural(keys.length, 'key')} no read was stale by more than one version.`;
   const concerned = keys.filter((key) => key.valid === valid);

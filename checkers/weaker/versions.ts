@@ -70,21 +70,17 @@ const WRITES = new Set(['write', 'put']);
  * The values that the call read and wrote. Undefined if the call is neither a read nor a write. Neither is set if
  * the call proves nothing.
  */
-export function accessOf(call: ClientCall, cas: boolean): Access | undefined {
+export function accessOf(call: ClientCall): Access | undefined {
   const { f, argument, result } = call;
   if (READS.has(f)) return result === undefined ? { call } : { call, reads: result };
   if (WRITES.has(f)) return { call, writes: argument };
-  if (f !== 'cas' || !cas) return undefined;
+  if (f !== 'cas') return undefined;
   if (result === false) return { call };
   const [expected, next] = pairOf(call);
   return { call, reads: expected, writes: next };
 }
 
-/**
- * Leaves out crashed compare-and-sets whose value no other operation read: it is unknown whether they happened, so
- * they constrain nothing. A crashed compare-and-set certainly happened if an operation that happened read its
- * value.
- */
+/** Leaves out the crashed compare-and-sets that may not have happened: those whose value no certain call read. */
 function withoutUnobserved(accesses: readonly Access[]): Access[] {
   const crashedCas = accesses.filter(
     ({ call, reads, writes }) => call.returned === undefined && reads !== undefined && writes !== undefined,
@@ -171,10 +167,11 @@ export function examinedReads(keys: readonly VersionedKey[]): Examined {
 }
 
 /** The versions that the values of a key's calls identify. */
-function versionsByValue(key: Json, calls: readonly ClientCall[], init: Json, cas: boolean): VersionedKey {
+function versionsByValue(key: Json, calls: readonly ClientCall[], options: VersionOptions): VersionedKey {
+  const { init = null, cas = false } = options;
   const accesses: Access[] = [];
   for (const call of calls) {
-    const access = accessOf(call, cas);
+    const access = call.f === 'cas' && !cas ? undefined : accessOf(call);
     if (access === undefined) {
       const why = `operation ${call.invoked} is a "${call.f}", which is neither a read nor a write`;
       return { key, why, versions: [], garbage: [] };
@@ -203,7 +200,7 @@ function versionsByOrder(
   const order = linearization(renamed, { model: casRegister, init }, limits);
   if (order === undefined) return undefined;
   const versions: (Version & { reads: ClientCall[] })[] = [{ value: init, write: undefined, reads: [] }];
-  for (const { call, reads, writes } of order.flatMap((each) => accessOf(each, true) ?? [])) {
+  for (const { call, reads, writes } of order.flatMap((each) => accessOf(each) ?? [])) {
     if (reads !== undefined && call.returned !== undefined) versions[versions.length - 1].reads.push(call);
     if (writes !== undefined) versions.push({ value: writes, write: call, reads: [] });
   }
@@ -212,17 +209,16 @@ function versionsByOrder(
 }
 
 /** The versions of every key, in order of first use. */
-export function versionedKeys(
-  history: History,
-  { init = null, cas = false }: VersionOptions = {},
-): VersionedKey[] {
+export function versionedKeys(history: History, options: VersionOptions = {}): VersionedKey[] {
   const keys = byKey(clientCalls(markRefusals(history)));
-  const byValue = keys.map(({ key, calls }) => versionsByValue(key, calls, init, cas));
+  const byValue = keys.map(({ key, calls }) => versionsByValue(key, calls, options));
   const deadline = performance.now() + SEARCH_MS;
   const limits = { memoryBytes: SEARCH_BYTES, remainingMs: () => deadline - performance.now() };
   return byValue.map((known, at) => {
-    const isSettled = known.why === null && known.miss === undefined;
-    const versions = isSettled ? undefined : versionsByOrder(keys[at].calls, init, limits);
+    const doValuesSuffice = known.why === null && known.miss === undefined;
+    const versions = doValuesSuffice
+      ? undefined
+      : versionsByOrder(keys[at].calls, options.init ?? null, limits);
     return versions === undefined ? known : { ...known, why: null, miss: undefined, versions };
   });
 }

@@ -35,15 +35,15 @@ export interface BankOptions {
   readonly negativeBalances?: boolean;
 }
 
+/** What one read shows. */
 interface Statement {
   readonly read: Answered;
   readonly isEmpty: boolean;
   readonly total: Decimal;
   /** The most that floating point can have changed the total. 0 unless a balance looks like a rounded number. */
   readonly rounding: number;
-  /** The first account without a balance, and the first one with a negative balance. */
-  readonly blank: string | undefined;
-  readonly negative: string | undefined;
+  readonly firstBlank: BadAccount | undefined;
+  readonly firstNegative: BadAccount | undefined;
 }
 
 function parseStatement(read: Answered): Statement {
@@ -69,13 +69,15 @@ function parseStatement(read: Answered): Statement {
   const isFloating =
     entries.some(([, balance]) => looksRounded(balance)) &&
     entries.every(([, balance]) => typeof balance !== 'string');
+  const blank = entries.find(([, balance]) => balance === null);
+  const negative = entries.find(([, balance]) => isDecimal(balance) && compare(balance, 0) < 0);
   return {
     read,
     isEmpty: entries.length === 0,
     total,
     rounding: isFloating ? Math.min(ROUNDING_MAX, entries.length * magnitude * Number.EPSILON) : 0,
-    blank: entries.find(([, balance]) => balance === null)?.[0],
-    negative: entries.find(([, balance]) => isDecimal(balance) && compare(balance, 0) < 0)?.[0],
+    firstBlank: blank && { read, value: blank[0] },
+    firstNegative: negative && { read, value: negative[0] },
   };
 }
 
@@ -90,13 +92,27 @@ function explain(title: string, read: Answered): Problem {
   return { title, explanation, operations: entriesOf([read]) };
 }
 
+function explainBlank({ read, value }: BadAccount): Problem {
+  const blamed = blame('missing balance', read, `found no balance in account ${value}`);
+  return { ...explain(`No balance of account ${value}`, read), ...blamed };
+}
+
+function explainNegative({ read, value }: BadAccount): Problem {
+  const did = `found account ${value} overdrawn, but negative balances are not allowed`;
+  return {
+    ...explain(`Negative balance of account ${value}`, read),
+    ...blame('negative balance', read, did),
+  };
+}
+
 /** The balances of a wrong read, beside those of the last correct read before it. Accounts that changed come first. */
 function balancesTable(wrong: Statement, right: Statement | undefined): TableFigure {
   const shown = right === undefined ? [wrong] : [right, wrong];
   const balances = shown.map(({ read }) => read.completion.value as JsonObject);
+  const isUnchanged = ([, first, second]: string[]): boolean => first === second;
   const rows = [...new Set(balances.flatMap((each) => Object.keys(each)))]
     .map((account) => [account, ...balances.map((each) => show(each[account]))])
-    .sort((a, b) => Number(a[1] === a[2]) - Number(b[1] === b[2]));
+    .sort((a, b) => Number(isUnchanged(a)) - Number(isUnchanged(b)));
   return {
     shape: 'table',
     title: rows.length > ACCOUNTS_SHOWN ? `${ACCOUNTS_SHOWN} of ${rows.length} balances` : 'The balances',
@@ -115,7 +131,7 @@ function overlaps({ invoke, completion }: Call, read: Answered): boolean {
   return invoke.index < returnOf(read) && (completion?.index ?? Infinity) > read.invoke.index;
 }
 
-function wrongTotal(
+function explainWrongTotal(
   wrong: Statement,
   total: Decimal,
   right: readonly Statement[],
@@ -124,19 +140,17 @@ function wrongTotal(
   const { read, total: got } = wrong;
   const before = right.findLast((each) => each.read.completion.index < read.invoke.index);
   const during = callsOf(calls, 'transfer').filter((transfer) => overlaps(transfer, read));
-  const last =
-    during.length === 0
-      ? ''
-      : ` The read may have seen half of a transfer, ` +
-        `such as the transfer at operation ${during[during.length - 1].invoke.index}.`;
+  const sentences = [
+    `${plural(during.length, 'transfer')} ran during the read at operation ${read.invoke.index}.`,
+  ];
+  const last = during.at(-1)?.invoke.index;
+  if (last !== undefined)
+    sentences.push(`The read may have seen half of a transfer, such as the transfer at operation ${last}.`);
+  const did = `saw balances that add up to ${got}, but transfers must keep the total at ${total}`;
   return {
     ...explain(`Total of ${got} instead of ${total}`, read),
-    explanation: `${plural(during.length, 'transfer')} ran during the read at operation ${read.invoke.index}.${last}`,
-    ...blame(
-      'wrong total',
-      read,
-      `saw balances that add up to ${got}, but transfers must keep the total at ${total}`,
-    ),
+    explanation: sentences.join(' '),
+    ...blame('wrong total', read, did),
     mismatch: { expected: `a total of ${total}`, got: String(got) },
     figures: [balancesTable(wrong, before)],
   };
@@ -157,8 +171,7 @@ function agree(a: Total, b: Total): boolean {
 function likelyTotal(statements: readonly Statement[], transfers: readonly Call[]): Total {
   const voters = statements.toSorted((a, b) => returnOf(a.read) - returnOf(b.read)).slice(0, VOTERS);
   if (voters.length === 0) return { total: 0, rounding: 0 };
-  const firstTransfer = transfers.at(0)?.invoke.index ?? -1;
-  if (returnOf(voters[0].read) < firstTransfer) return voters[0];
+  if (transfers.length > 0 && returnOf(voters[0].read) < transfers[0].invoke.index) return voters[0];
   const overlapsTransfer = ({ read }: Statement): boolean =>
     transfers.some((transfer) => overlaps(transfer, read));
   // In a tie, a read during a transfer is more likely the wrong one.
@@ -210,7 +223,7 @@ function findStrayAccounts(statements: readonly Statement[], transfers: readonly
   return strays;
 }
 
-function strayAccount({ read, other, value }: Stray): Problem {
+function explainStray({ read, other, value }: Stray): Problem {
   return {
     title: `Unexpected account ${value}`,
     explanation:
@@ -232,7 +245,7 @@ function countEvidence(statements: readonly Statement[], isTotalGiven: boolean):
 
 function judge(calls: readonly Call[], { total: given, negativeBalances = false }: BankOptions): Verdict {
   const statements = answered(calls, 'read').map(parseStatement);
-  const complete = statements.filter(({ blank }) => blank === undefined);
+  const complete = statements.filter(({ firstBlank }) => firstBlank === undefined);
   const transfers = callsOf(calls, 'transfer');
   const expected = given === undefined ? likelyTotal(complete, transfers) : { total: given, rounding: 0 };
   const { total } = expected;
@@ -240,27 +253,19 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
     agree(each, expected) ? 'right' : 'wrong',
   );
   const totals = wrong.map((statement) => ({ statement, value: statement.total }));
-  const accounts = (which: 'blank' | 'negative'): BadAccount[] =>
-    statements.flatMap(({ read, [which]: value }) => (value === undefined ? [] : [{ read, value }]));
+  const blank = statements.flatMap(({ firstBlank }) => firstBlank ?? []);
+  const negative = statements.flatMap(({ firstNegative }) => firstNegative ?? []);
   const source = given === undefined ? ' according to the first reads' : '';
   const rounded = right.some((each) => each.total !== total) ? ', apart from floating-point rounding' : '';
   return verdictOn(
     `${plural(statements.length, 'read')}, total ${total}${source}${rounded}`,
     [
-      finding('with another total', totals, ({ statement }) => wrongTotal(statement, total, right, calls)),
-      finding('without a balance', accounts('blank'), ({ read, value }) => ({
-        ...explain(`No balance of account ${value}`, read),
-        ...blame('missing balance', read, `found no balance in account ${value}`),
-      })),
-      finding('with a negative balance', negativeBalances ? [] : accounts('negative'), ({ read, value }) => ({
-        ...explain(`Negative balance of account ${value}`, read),
-        ...blame(
-          'negative balance',
-          read,
-          `found account ${value} overdrawn, but negative balances are not allowed`,
-        ),
-      })),
-      finding('with an unexpected account', findStrayAccounts(right, transfers), strayAccount),
+      finding('with another total', totals, ({ statement }) =>
+        explainWrongTotal(statement, total, right, calls),
+      ),
+      finding('without a balance', blank, explainBlank),
+      finding('with a negative balance', negativeBalances ? [] : negative, explainNegative),
+      finding('with an unexpected account', findStrayAccounts(right, transfers), explainStray),
     ],
     { reads: statements.length, total },
     countEvidence(statements, given !== undefined),

@@ -72,7 +72,7 @@ class ReadComparison {
   /** The finished writes, in order of completion. */
   readonly #finished: readonly Write[];
   /** Reads that lack a write. `later` is a write that the read shows, and that began after the missing one finished. */
-  readonly lacking: { readonly value: Json; readonly read: Answered; readonly later: Write }[] = [];
+  readonly lacking: Omit<Reversal, 'earlier'>[] = [];
   readonly misplaced: Reversal[] = [];
   #count = 0;
 
@@ -86,11 +86,14 @@ class ReadComparison {
     return this.#writes.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   }
 
-  addRead(read: Answered, isOrdered: boolean): void {
+  addRead(read: Answered): void {
     const number = this.#count++;
-    const shown = elementsIn(read)
-      .map((value) => this.#writes.of(value))
-      .filter((write) => write.recordRead(read, number));
+    const shown: Write[] = [];
+    for (const value of elementsIn(read)) {
+      const write = this.#writes.of(value);
+      const isValid = write.recordRead(read, number);
+      if (isValid) shown.push(write);
+    }
     // `later` is the write that began last among those seen so far in the read's list.
     let later = shown.at(0);
     if (later === undefined) return;
@@ -99,7 +102,8 @@ class ReadComparison {
       if (write.finishedAt < later.begunAt) misplaced ??= { value: write.value, read, later, earlier: write };
       if (write.begunAt > later.begunAt) later = write;
     }
-    if (isOrdered && misplaced !== undefined) this.misplaced.push(misplaced);
+    // A set has no order.
+    if (misplaced !== undefined && Array.isArray(read.completion.value)) this.misplaced.push(misplaced);
     // The read must show every write that had finished before `later` began. Counting them is enough.
     const { begunAt } = later;
     const shownBefore = shown.reduce((sum, { finishedAt }) => sum + (finishedAt < begunAt ? 1 : 0), 0);
@@ -116,19 +120,16 @@ class ReadComparison {
   }
 }
 
-function explainReversal({ read, later, earlier }: Reversal, where: string): Problem {
+function explainReversal({ read, later, earlier }: Reversal, where: 'before' | 'without'): Problem {
   const first = show(earlier.value);
   const second = show(later.value);
+  const did = `saw write ${second} ${where} write ${first}, which had finished before write ${second} began`;
   return {
     title: `Write ${second} was visible ${where} write ${first}`,
     explanation:
       `Write ${first} had finished (operation ${earlier.finishedAt}) before write ${second} began ` +
       `(operation ${later.begunAt}). The read at operation ${read.invoke.index} shows ${second} ${where} ${first}.`,
-    ...blame(
-      'writes seen out of order',
-      read,
-      `saw write ${second} ${where} write ${first}, which had finished before write ${second} began`,
-    ),
+    ...blame('writes seen out of order', read, did),
     operations: entriesOf([earlier.confirmed, later.begun, read].filter((call) => call !== undefined)),
   };
 }
@@ -137,8 +138,9 @@ function judge(calls: readonly Call[], { unordered = false }: CausalReverseOptio
   const writes = callsOf(calls, 'write');
   const reads = answered(calls, 'read');
   const comparison = new ReadComparison(writes);
-  for (const read of reads) comparison.addRead(read, !unordered && Array.isArray(read.completion.value));
-  const withoutEarlier = (lacking: (typeof comparison.lacking)[number]): Problem => {
+  for (const read of reads) comparison.addRead(read);
+  const misplaced = unordered ? [] : comparison.misplaced;
+  const withoutEarlier = (lacking: Omit<Reversal, 'earlier'>): Problem => {
     const earlier = comparison.missingIn(lacking.read);
     assert(earlier !== undefined, 'a read that shows too few writes lacks one');
     return explainReversal({ ...lacking, earlier }, 'without');
@@ -147,7 +149,7 @@ function judge(calls: readonly Call[], { unordered = false }: CausalReverseOptio
     `${plural(writes.length, 'write')}, ${plural(reads.length, 'read')}`,
     [
       finding('without an earlier write', comparison.lacking, withoutEarlier),
-      finding('out of order', comparison.misplaced, (reversal) => explainReversal(reversal, 'before')),
+      finding('out of order', misplaced, (reversal) => explainReversal(reversal, 'before')),
       finding('unexpected', comparison.unexpected, (write) => unexpected('Value', write)),
     ],
     { writes: writes.length, reads: reads.length },

@@ -99,7 +99,8 @@ class Bounds {
   }
 }
 
-interface WrongRead {
+/** A read, with the least and the greatest sum that were possible while it ran. */
+interface BoundedRead {
   readonly value: Decimal;
   readonly read: Answered;
   readonly least: Decimal;
@@ -130,7 +131,7 @@ export function additionsIn(calls: readonly Call[]): Addition[] {
   });
 }
 
-function explainImpossibleRead({ value, read, least, greatest }: WrongRead): Problem {
+function explainImpossibleRead({ value, read, least, greatest }: BoundedRead): Problem {
   const expected = least === greatest ? String(least) : `between ${least} and ${greatest}`;
   return {
     title: `Read of ${value} was impossible`,
@@ -143,41 +144,46 @@ function explainImpossibleRead({ value, read, least, greatest }: WrongRead): Pro
   };
 }
 
-function judge(calls: readonly Call[], init: Decimal): Verdict {
+/** Yields the reads in the order of their returns. */
+function* boundReads(calls: readonly Call[], init: Decimal): Generator<BoundedRead> {
   const bounds = new Bounds(init);
   const invokedAt = new Map<Call, number>();
-  const wrong: WrongRead[] = [];
-  let reads = 0;
-  let lastRight: Answered | undefined;
   for (const { call, isReturn } of listInvokesAndReturns(calls)) {
     const amount = amountOf(call.invoke);
+    if (call.completion?.type === 'fail') continue;
     if (amount !== undefined) {
-      if (call.completion?.type === 'fail') continue;
       if (isReturn) bounds.confirm(amount);
       else bounds.begin(amount);
+    } else if (hasAnswer(call) && !isReturn) {
+      invokedAt.set(call, bounds.now);
     } else if (hasAnswer(call)) {
-      if (!isReturn) {
-        invokedAt.set(call, bounds.now);
-        continue;
-      }
-      reads += 1;
-      const sum = numberIn(call.completion.value, call.completion.index);
       const [least, greatest] = bounds.since(invokedAt.get(call) ?? 0);
       invokedAt.delete(call);
-      if (compare(sum, least) < 0 || compare(sum, greatest) > 0) {
-        // Only the first wrong read can be put down to rounding. After a real violation, the verdict stands.
-        if (wrong.length === 0) {
-          const place = `operation ${call.completion.index}: `;
-          for (const bound of [least, greatest]) refuseRounded(sum, bound, place);
-        }
-        wrong.push({ value: sum, read: call, least, greatest });
-      } else if (wrong.length === 0) lastRight = call;
+      yield { value: numberIn(call.completion.value, call.completion.index), read: call, least, greatest };
     }
   }
+}
+
+function judge(calls: readonly Call[], init: Decimal): Verdict {
+  const wrong: BoundedRead[] = [];
+  let reads = 0;
+  let lastBeforeWrong: Answered | undefined;
+  for (const bounded of boundReads(calls, init)) {
+    const { value, read, least, greatest } = bounded;
+    const isPossible = compare(value, least) >= 0 && compare(value, greatest) <= 0;
+    reads += 1;
+    if (isPossible && wrong.length === 0) lastBeforeWrong = read;
+    if (isPossible) continue;
+    // Only the first wrong read can be put down to rounding, which throws. After a real violation, the verdict stands.
+    const place = `operation ${read.completion.index}: `;
+    if (wrong.length === 0) for (const bound of [least, greatest]) refuseRounded(value, bound, place);
+    wrong.push(bounded);
+  }
   // A tally takes a pass over all calls, and later wrong reads mostly follow from the first.
-  const explain = (wrongRead: WrongRead): Problem => ({
+  const explain = (wrongRead: BoundedRead): Problem => ({
     ...explainImpossibleRead(wrongRead),
-    ...(wrongRead === wrong[0] && explainSum(tallyOf(wrongRead.read, init, additionsIn(calls)), lastRight)),
+    ...(wrongRead === wrong[0] &&
+      explainSum(tallyOf(wrongRead.read, init, additionsIn(calls)), lastBeforeWrong)),
   });
   const findings = [finding('impossible', wrong, explain)];
   return verdictOn(plural(reads, 'read'), findings, { reads }, readsExamined(reads));

@@ -43,13 +43,10 @@ function onEveryNode(
     ]);
     for (const { invoke } of finals) unread.delete(invoke.value);
     if (verdict.valid === false || unread.size === 0) return verdict;
-    return {
-      ...verdict,
-      ...undecided(
-        `No final read succeeded on ${formatList([...unread].map(String))}`,
-        'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.',
-      ),
-    };
+    const title = `No final read succeeded on ${formatList([...unread].map(String))}`;
+    const why =
+      'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.';
+    return { ...verdict, ...undecided(title, why) };
   };
   return perKey({
     ...rules,
@@ -70,7 +67,7 @@ function stableLatency(
   const ms = members
     .map((member) => Math.floor((member.gap(latestFirst)?.ns ?? 0) / NANOS_PER_MS))
     .sort((a, b) => a - b);
-  return { medianMs: ms[ms.length >> 1], maxMs: ms[ms.length - 1] };
+  return { medianMs: ms[Math.floor(ms.length / 2)], maxMs: ms[ms.length - 1] };
 }
 
 const SET = {
@@ -80,9 +77,10 @@ const SET = {
   empty: [],
 };
 
-/** The stable latency needs frequent reads. A workload that reads rarely in long runs gives that length, and why. */
+/** The stable latency needs frequent reads, and some workloads read only rarely in long runs. */
 interface Timing {
   readonly operationsMax: number;
+  /** Shown in place of the latency if the history has more operations. */
   readonly whyNot: string;
 }
 

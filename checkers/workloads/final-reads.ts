@@ -41,6 +41,7 @@ export function finalReads(adds: readonly Call[], reads: readonly Answered[]): r
   const isFinal = (read: Answered): boolean => {
     const followsAdds = read.invoke.index > lastAddEntry.index;
     const isInLastPhase = last.invoke.time - read.completion.time < PAUSE_NS;
+    // No read of the same reader began after this one had returned.
     const isReadersLast = read.completion.index > (lastBegun.get(readerOf(read)) ?? Infinity);
     return followsAdds && isInLastPhase && isReadersLast;
   };
@@ -73,13 +74,8 @@ export class FinalReads {
       const { value, proof, unexpectedIn } = element;
       const read = this.#lacking(element, proof).at(-1);
       if (proof === undefined || read === undefined || unexpectedIn !== undefined) return [];
-      return {
-        value,
-        element,
-        proof,
-        read,
-        showing: this.#shown.filter((shown) => shown.has(element)).length,
-      };
+      const showing = this.#shown.filter((shown) => shown.has(element)).length;
+      return { value, element, proof, read, showing };
     });
   }
 
@@ -98,20 +94,16 @@ export class FinalReads {
   }
 
   #explain({ element, proof, read, showing }: Absence): Problem {
-    const missed = explainMissedElement(
-      read,
-      element,
-      proof,
-      showing === 0 ? 'lost element' : 'missing element',
-    );
     const name = `Element ${show(element.value)}`;
     if (showing === 0) {
+      const lost = explainMissedElement(read, element, proof, 'lost element');
       return {
-        ...missed,
+        ...lost,
         title: `${name} was lost`,
-        explanation: `${missed.explanation} No final read shows it.`,
+        explanation: `${lost.explanation} No final read shows it.`,
       };
     }
+    const missed = explainMissedElement(read, element, proof, 'missing element');
     const lacking = this.#lacking(element, proof);
     const nodes = [...new Set(lacking.flatMap((lackingRead) => nodeOf(lackingRead) ?? []))].sort();
     const where = nodes.length > 0 ? `on ${formatList(nodes)}` : `in ${plural(lacking.length, 'final read')}`;

@@ -15,7 +15,8 @@ import type { Call, Operation, OperationType, ProcessId } from '../../harness/hi
 import { show } from '../../harness/history/words.ts';
 import { workloadChecker } from '../common/known-functions.ts';
 import { judgeWithBlankReads } from './blank-reads.ts';
-import { arePairs, FINAL_POLLS, FUNCTIONS, isPair, judgeEnded, logName, type Pair } from './kafka.ts';
+import { arePairs, FINAL_POLLS, FUNCTIONS, isPair, judgeEnded, logName } from './kafka.ts';
+import type { Pair } from './kafka-log.ts';
 
 type Step = readonly [f: 'send' | 'poll', logOrMessages?: Json, message?: Json];
 

@@ -9,45 +9,29 @@
  *
  * Offsets may have gaps, so only an offset at which some call has shown a message can be skipped. Nothing has to be
  * recent: a poll may end early, and a committed offset may be old. So `kafka` calls a message lost only if a poll
- * has passed over it. A first pass collects the offsets, and a second one looks them up by bisection.
+ * has passed over it.
  *
  * That misses a node that drops the end of a log. So `kafka-kept` looks for each acknowledged message in the final
  * polls. It is a separate checker because it cannot judge a prefix of a history: a later poll may return the message.
  */
-import { firstIndexWhere } from '../../harness/base/searching.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
-import {
-  earliestIndex,
-  precedes,
-  type Call,
-  type Operation,
-  type ProcessId,
-} from '../../harness/history/operation.ts';
+import { earliestIndex, type Call, type Operation } from '../../harness/history/operation.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { blame, earlierWords } from '../common/blame.ts';
-import {
-  callsOf,
-  Element,
-  Elements,
-  hasAnswer,
-  answered,
-  returnOf,
-  type Answered,
-} from '../common/elements.ts';
+import { callsOf, hasAnswer, answered, returnOf, type Answered } from '../common/elements.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
 import { workloadChecker, type WorkloadChecker } from '../common/known-functions.ts';
 import { judgeWithBlankReads } from './blank-reads.ts';
+import { Log, RULES, type Anomaly, type Pair } from './kafka-log.ts';
 
 export const FINAL_POLL = 'final-poll';
 export const FINAL_POLLS = { f: FINAL_POLL, empty: {} };
 const POLLS = ['poll', FINAL_POLL];
 export const FUNCTIONS = ['send', ...POLLS, 'commit', 'list-committed'];
-
-export type Pair = readonly [offset: number, message: Json];
 
 const isOffset = (value: Json): value is number => Number.isSafeInteger(value);
 export const isPair = (value: Json): value is Pair =>
@@ -57,167 +41,6 @@ export const arePairs = (value: Json): value is readonly Pair[] =>
 
 /** A poll names logs in the keys of a map, and these are always text. */
 export const logName = (key: Json): string => (typeof key === 'string' ? key : JSON.stringify(key));
-
-/** The rule that each kind of violation breaks. Causes come before their usual consequences. */
-const RULES = {
-  'inconsistent offset': 'Each offset must hold only one message.',
-  'duplicated message': 'Each message must have only one offset.',
-  'unexpected message': 'A log must contain only messages that were sent to it.',
-  'lost message': 'A poll must not skip messages. No other poll returned this one either.',
-  'skipped message': 'A poll must not skip messages. Another poll returned this one.',
-  'nonmonotonic poll': 'A poll must return increasing offsets, starting at the requested offset.',
-  'nonmonotonic send': 'The messages of one client must get increasing offsets.',
-  'uncommitted offset': 'A consumer that starts at the committed offset must not miss unprocessed messages.',
-};
-
-interface Anomaly {
-  readonly kind: keyof typeof RULES;
-  /** The name of the log. */
-  readonly value: string;
-  readonly culprit: Call;
-  /** Completes "Poll on n1 …". */
-  readonly did: string;
-  /** The call that the culprit contradicts. */
-  readonly witness: Call | undefined;
-}
-
-interface Sighting {
-  readonly offset: number;
-  readonly message: Message;
-  readonly call: Call;
-}
-
-class Message extends Element {
-  first: Sighting | undefined;
-  isPolled = false;
-  /** Whether a final poll returned it. */
-  isKept = false;
-}
-
-class Log {
-  readonly messages = new Elements(Message);
-  /** At most one anomaly of each kind for each offset, however many polls show it. */
-  readonly anomalies = new Map<string, Anomaly>();
-  readonly name: string;
-  /** The last final poll that found no further message. */
-  end: Call | undefined;
-  readonly #byOffset = new Map<number, Sighting>();
-  readonly #lastSent = new Map<ProcessId, { readonly offset: number; readonly call: Call }>();
-  #sorted: readonly Sighting[] | undefined;
-  #lastPolled: Sighting | undefined;
-  #committed = -1;
-
-  constructor(name: string) {
-    this.name = name;
-  }
-
-  send(call: Call): void {
-    const message = this.messages.of(call.invoke.value);
-    message.attempt(call);
-    if (!hasAnswer(call)) return;
-    if (!isPair(call.completion.value)) throw unreadable(call.completion);
-    const [offset] = call.completion.value;
-    this.#recordSighting({ offset, message, call });
-    const last = this.#lastSent.get(call.invoke.process);
-    this.#lastSent.set(call.invoke.process, { offset, call });
-    if (last === undefined || last.offset < offset) return;
-    const did = `got ${this.#describeOffset(offset)}, after the same client had received offset ${last.offset}`;
-    this.#report('nonmonotonic send', offset, call, did, last.call);
-  }
-
-  /** Records a poll's messages. All sends must have been recorded before. */
-  poll(call: Answered, pairs: readonly Pair[]): void {
-    for (const [offset, value] of pairs) {
-      const message = this.messages.of(value);
-      this.#recordSighting({ offset, message, call });
-      if (call.completion.type === 'ok') {
-        message.isPolled = true;
-        message.isKept ||= call.invoke.f === FINAL_POLL;
-        if (offset > (this.#lastPolled?.offset ?? -1)) this.#lastPolled = { offset, message, call };
-      }
-      const wasSentInTime = message.begun !== undefined && !precedes(call.completion, message.begun.invoke);
-      if (wasSentInTime) continue;
-      const why = message.whyAbsent(call.completion.index);
-      if (why === undefined) continue;
-      const did = `returned ${show(value)} at ${this.#describeOffset(offset)}, but ${why}`;
-      this.#report('unexpected message', offset, call, did, message.failed ?? message.begun);
-    }
-  }
-
-  /** Judges the offsets that a poll returned, once all offsets are known. */
-  judgePoll(call: Call, from: number, offsets: readonly number[]): void {
-    const leastAt = (place: number): number => (place === 0 ? from : offsets[place - 1] + 1);
-    const backwards = offsets.findIndex((offset, place) => offset < leastAt(place));
-    if (backwards >= 0) {
-      const why = backwards === 0 ? `though it began at ${from}` : `after offset ${offsets[backwards - 1]}`;
-      const did = `returned ${this.#describeOffset(offsets[backwards])} ${why}`;
-      this.#report('nonmonotonic poll', offsets[backwards], call, did);
-      return;
-    }
-    for (const [place, offset] of offsets.entries()) {
-      const passed = this.#firstIn(leastAt(place), offset);
-      if (passed === undefined) continue;
-      const { isPolled, value } = passed.message;
-      const did = `skipped ${show(value)} at ${this.#describeOffset(passed.offset)}, and returned offset ${offset}`;
-      this.#report(isPolled ? 'skipped message' : 'lost message', passed.offset, call, did, passed.call);
-    }
-  }
-
-  /** Reports the messages that no poll returned, though one returned a later message. Needs the whole history. */
-  judgeUnpolled(): void {
-    const last = this.#lastPolled;
-    if (last === undefined) return;
-    for (const { offset, message, call } of this.#byOffset.values()) {
-      if (message.isPolled || offset >= last.offset) continue;
-      const did = `returned offset ${last.offset}, but not ${show(message.value)} at ${this.#describeOffset(offset)}`;
-      this.#report('lost message', offset, last.call, did, call);
-    }
-  }
-
-  /** A commit has begun. Its client has processed the messages, even if the commit fails for some of its logs. */
-  commit(offset: number): void {
-    this.#committed = Math.max(this.#committed, offset);
-  }
-
-  /** Some systems list the last processed offset, and others the next one. Both are right. */
-  judgeListed(call: Call, offset: number): void {
-    const passed = this.#firstIn(this.#committed + 1, offset);
-    if (passed === undefined) return;
-    const did = `returned ${this.#describeOffset(offset)}, but no client had committed offset ${passed.offset}`;
-    this.#report('uncommitted offset', offset, call, did, passed.call);
-  }
-
-  #recordSighting(sighting: Sighting): void {
-    const { offset, message, call } = sighting;
-    const here = this.#byOffset.getOrInsert(offset, sighting);
-    const first = (message.first ??= sighting);
-    if (here.message === message && first.offset === offset) return;
-    const did = `placed ${show(message.value)} at ${this.#describeOffset(offset)}, but a`;
-    if (here.message !== message) {
-      const other = `${here.call.invoke.f} placed ${show(here.message.value)} there`;
-      this.#report('inconsistent offset', offset, call, `${did} ${other}`, here.call);
-    }
-    if (first.offset !== offset) {
-      const other = `${first.call.invoke.f} placed it at offset ${first.offset}`;
-      this.#report('duplicated message', offset, call, `${did} ${other}`, first.call);
-    }
-  }
-
-  /** The first message at `from` or later, and before `to`. */
-  #firstIn(from: number, to: number): Sighting | undefined {
-    const sorted = (this.#sorted ??= [...this.#byOffset.values()].sort((a, b) => a.offset - b.offset));
-    const first = sorted.at(firstIndexWhere(0, sorted.length, (at) => sorted[at].offset >= from));
-    return first !== undefined && first.offset < to ? first : undefined;
-  }
-
-  #describeOffset(offset: number): string {
-    return `offset ${offset} of log ${show(this.name)}`;
-  }
-
-  #report(kind: Anomaly['kind'], offset: number, culprit: Call, did: string, witness?: Call): void {
-    this.anomalies.getOrInsert(`${kind} ${offset}`, { kind, value: this.name, culprit, did, witness });
-  }
-}
 
 function unreadable({ index, f, type, value }: Operation): UsageError {
   const part = POLLS.includes(f) && type === 'ok' ? '[[offset, message], …]' : 'offset';
@@ -232,41 +55,69 @@ function showsMessages(call: Call): call is Answered {
   return parts.length > 0 && parts.every(arePairs);
 }
 
-function judgeLogs(calls: readonly Call[]): Log[] {
-  const logs = new Map<string, Log>();
-  const logOf = (key: Json = null): Log => logs.getOrInsertComputed(logName(key), (name) => new Log(name));
-  const byLog = <T extends Json>(entry: Operation, fits: (part: Json) => part is T): Map<Log, T> => {
-    if (!isJsonObject(entry.value) || !Object.values(entry.value).every(fits)) throw unreadable(entry);
-    return new Map(Object.entries(entry.value).map(([name, part]) => [logOf(name), part as T]));
-  };
+class Logs extends Map<string, Log> {
+  named(key: Json = null): Log {
+    return this.getOrInsertComputed(logName(key), (name) => new Log(name));
+  }
 
-  for (const call of callsOf(calls, 'send')) logOf(call.invoke.key).send(call);
+  /** Reads a value of the form `{ log: part }`. */
+  parse<T extends Json>(entry: Operation, isPart: (part: Json) => part is T): Map<Log, T> {
+    if (!isJsonObject(entry.value) || !Object.values(entry.value).every(isPart)) throw unreadable(entry);
+    return new Map(Object.entries(entry.value).map(([name, part]) => [this.named(name), part as T]));
+  }
+}
+
+/** The logs with their anomalies. Each phase relies on the messages and offsets that the earlier ones recorded. */
+function judgeLogs(calls: readonly Call[]): Log[] {
+  const logs = new Logs();
+  for (const call of callsOf(calls, 'send'))
+    logs.named(call.invoke.key).recordSend(call, readSentOffset(call));
+  checkPolls(calls, logs);
+  checkCommittedOffsets(calls, logs);
+  return [...logs.values()];
+}
+
+function readSentOffset(send: Call): number | undefined {
+  if (!hasAnswer(send)) return undefined;
+  if (!isPair(send.completion.value)) throw unreadable(send.completion);
+  return send.completion.value[0];
+}
+
+function checkPolls(calls: readonly Call[], logs: Logs): void {
   const polls = calls
     .filter(({ invoke }) => POLLS.includes(invoke.f))
     .filter((call) => hasAnswer(call) || showsMessages(call))
-    .map((call) => ({ call, polled: byLog(call.completion, arePairs) }));
-  for (const { call, polled } of polls) for (const [log, pairs] of polled) log.poll(call, pairs);
-  for (const { call, polled } of polls) {
-    const asked = byLog(call.invoke, isOffset);
+    .map((call) => ({
+      call,
+      isFinal: call.invoke.f === FINAL_POLL,
+      polled: logs.parse(call.completion, arePairs),
+    }));
+  for (const { call, isFinal, polled } of polls)
+    for (const [log, pairs] of polled) log.recordPoll(call, pairs, { isFinal });
+  // Only now are all offsets known that a poll could have skipped.
+  for (const { call, isFinal, polled } of polls) {
+    const asked = logs.parse(call.invoke, isOffset);
     for (const [log, pairs] of polled) {
       const offsets = pairs.map(([offset]) => offset);
-      log.judgePoll(call, asked.get(log) ?? offsets[0], offsets);
+      log.checkPolledOffsets(call, asked.get(log) ?? offsets[0], offsets);
     }
-    if (call.invoke.f !== FINAL_POLL || call.completion.type !== 'ok') continue;
-    for (const log of asked.keys()) if ((polled.get(log) ?? []).length === 0) log.end = call;
+    if (!isFinal || call.completion.type !== 'ok') continue;
+    for (const log of asked.keys()) if ((polled.get(log) ?? []).length === 0) log.emptyFinalPoll = call;
   }
-  // A listed offset is compared with the commits that had begun when the list returned.
+}
+
+/** Compares each listed offset with the commits that had begun when the list returned. */
+function checkCommittedOffsets(calls: readonly Call[], logs: Logs): void {
   const commits = callsOf(calls, 'commit').map(({ invoke }) => ({
     began: earliestIndex(invoke),
-    offsets: byLog(invoke, isOffset),
+    offsets: logs.parse(invoke, isOffset),
   }));
   let next = 0;
   for (const call of answered(calls, 'list-committed').toSorted((a, b) => returnOf(a) - returnOf(b))) {
     for (; next < commits.length && commits[next].began <= returnOf(call); next++)
-      for (const [log, offset] of commits[next].offsets) log.commit(offset);
-    for (const [log, offset] of byLog(call.completion, isOffset)) log.judgeListed(call, offset);
+      for (const [log, offset] of commits[next].offsets) log.recordCommit(offset);
+    for (const [log, offset] of logs.parse(call.completion, isOffset)) log.checkListedOffset(call, offset);
   }
-  return [...logs.values()];
 }
 
 function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Problem {
@@ -285,15 +136,12 @@ function verdictOnLogs(logs: readonly Log[]): Verdict {
   const polled = messages.filter(({ isPolled }) => isPolled).length;
   const unpolled = messages.filter(({ isPolled, confirmed }) => !isPolled && confirmed !== undefined).length;
   const rest = unpolled === 0 ? '' : `, and ${unpolled} that no poll returned`;
+  const remedy = 'End the test with polls of each log from its beginning.';
   return verdictOn(
     `${plural(polled, 'polled message')} in ${plural(logs.length, 'log')}${rest}`,
     Object.keys(RULES).map((kind) => finding(`${kind}s`, found.get(kind) ?? [], explain)),
     { logs: logs.length, polled, unpolled },
-    {
-      judged: polled,
-      what: 'polled messages',
-      remedy: 'End the test with polls of each log from its beginning.',
-    },
+    { judged: polled, what: 'polled messages', remedy },
   );
 }
 
@@ -330,10 +178,10 @@ function judgeKept(logs: readonly Log[]): Verdict {
   let kept = 0;
   let unpolled = 0;
   for (const log of logs) {
-    const { end } = log;
-    for (const { value, confirmed: send, isKept, isPolled } of log.messages.all()) {
+    const end = log.emptyFinalPoll;
+    for (const { value, confirmed: send, isInFinalPoll, isPolled } of log.messages.all()) {
       if (send === undefined) continue;
-      if (isKept) kept += 1;
+      if (isInFinalPoll) kept += 1;
       else if (end !== undefined && returnOf(send) < end.invoke.index) lost.push({ value, log, send, end });
       else if (!isPolled) unpolled += 1;
     }
@@ -352,7 +200,7 @@ function judgeKept(logs: readonly Log[]): Verdict {
 /** The rules of `kafka` and `kafka-kept` together, for a history that has ended. */
 export function judgeEnded(calls: readonly Call[]): Verdict {
   const logs = judgeLogs(calls);
-  for (const log of logs) log.judgeUnpolled();
+  for (const log of logs) log.checkUnpolled();
   const verdict = verdictOnLogs(logs);
   if (verdict.valid === false) return verdict;
   const kept = judgeKept(logs);

@@ -18,7 +18,7 @@ export class Batches {
   /** The enqueued lists that may be elements. */
   readonly #lists: ReadonlySet<string>;
 
-  constructor(calls: readonly Call[], allListsAreBatches = false) {
+  constructor(calls: readonly Call[], { allListsAreBatches = false } = {}) {
     const added = callsOf(calls, 'enqueue').map(({ invoke }) => invoke.value);
     this.#lists = new Set(allListsAreBatches ? [] : added.filter(isCollection).map(canonical));
     const dequeues = answered(calls, 'dequeue');

@@ -73,7 +73,8 @@ export class Member extends Element {
     }
     this.#lastRead = number;
     if (!this.appear(read)) return;
-    if (this.#streak === number) this.#streak += 1;
+    const isShownByAllLaterReads = this.#streak === number;
+    if (isShownByAllLaterReads) this.#streak += 1;
     if (returnOf(read) < returnOf(this.firstShown)) this.firstShown = read;
   }
 
@@ -137,17 +138,11 @@ export function judgeSet(
   const members = elements.all();
   const finalReadCheck = new FinalReads(elements, finals);
   const absent = new Set(finalReadCheck.absences.map(({ element }) => element));
-  const {
-    unexpectedMembers = [],
-    found = [],
-    unseen = [],
-  } = Object.groupBy(
-    members.filter((member) => !absent.has(member)),
-    ({ unexpectedIn, firstShown }) => {
-      if (unexpectedIn !== undefined) return 'unexpectedMembers';
-      return firstShown === undefined ? 'unseen' : 'found';
-    },
-  );
+  const others = members.filter((member) => !absent.has(member));
+  const unexpectedMembers = others.filter(({ unexpectedIn }) => unexpectedIn !== undefined);
+  const expected = others.filter(({ unexpectedIn }) => unexpectedIn === undefined);
+  const found = expected.filter(({ firstShown }) => firstShown !== undefined);
+  const unseen = expected.filter(({ firstShown }) => firstShown === undefined);
   const stale = found.filter((member) => member.gap(latestFirst) !== undefined);
   // A clock may be too coarse to tell two entries apart, so a limit of 0 uses their order in the history.
   const overdue = stale.filter(

@@ -51,13 +51,14 @@ class Message extends Element {
   /** The first call that dequeued it once too often. */
   surplus: Answered | undefined;
 
-  enqueue(call: Call, emptyFrom: number): void {
+  enqueue(call: Call, empty: Call | undefined): void {
     this.attempt(call);
     if (call.completion?.type !== 'fail') this.begunCount += 1;
-    if (returnOf(call) < Infinity) this.confirmedCount += 1;
-    if (returnOf(call) < emptyFrom) this.dueCount += 1;
+    if (call.completion?.type === 'ok') this.confirmedCount += 1;
+    if (empty !== undefined && returnOf(call) < empty.invoke.index) this.dueCount += 1;
   }
 
+  /** A take beyond the enqueues is a duplicate, unless `appear` records the element as unexpected. */
   take(call: Answered): void {
     if (this.takenCount < this.begunCount) this.takenCount += 1;
     else if (this.appear(call)) this.surplus ??= call;
@@ -85,12 +86,15 @@ function foundEmpty(call: Call, batches: Batches): boolean {
   return type === 'fail' && invoke.f === 'dequeue' && (reason === null || meansEmpty(reason));
 }
 
-function countMessages(calls: readonly Call[], batches: Batches, emptyFrom: number): readonly Message[] {
+function countMessages(
+  calls: readonly Call[],
+  batches: Batches,
+  empty: Call | undefined,
+): readonly Message[] {
   const messages = new Elements(Message);
   for (const { call, isReturn } of listInvokesAndReturns(calls)) {
     if (call.invoke.f === 'enqueue') {
-      if (!isReturn)
-        for (const element of batches.listAdded(call)) messages.of(element).enqueue(call, emptyFrom);
+      if (!isReturn) for (const element of batches.listAdded(call)) messages.of(element).enqueue(call, empty);
     } else if (isReturn && hasAnswer(call)) {
       for (const element of batches.listTaken(call)) messages.of(element).take(call);
     }
@@ -110,17 +114,15 @@ function explainLost({ value, confirmed }: Message, empty: Call | undefined): Pr
     confirmed !== undefined && empty !== undefined,
     'a lost element must have an enqueue and a later call that found the queue empty',
   );
+  const when = earlierWords(confirmed, empty);
+  const did = `left the queue empty, but ${show(value)}, enqueued ${when}, was never dequeued`;
   return {
     title: `Element ${show(value)} was lost`,
     explanation:
       `The enqueue at operation ${confirmed.invoke.index} succeeded, but the element was never dequeued, ` +
       'though a client found the queue empty afterwards.',
     operations: entriesOf([confirmed, empty]),
-    ...blame(
-      'lost element',
-      empty,
-      `left the queue empty, but ${show(value)}, enqueued ${earlierWords(confirmed, empty)}, was never dequeued`,
-    ),
+    ...blame('lost element', empty, did),
   };
 }
 
@@ -138,13 +140,9 @@ function explainDuplicate({ value, surplus, begun, begunCount }: Message): Probl
   };
 }
 
-function judge(
-  calls: readonly Call[],
-  batches: Batches,
-  { atLeastOnce = false }: TotalQueueOptions,
-): Verdict {
+function judge(calls: readonly Call[], batches: Batches, { atLeastOnce }: TotalQueueOptions): Verdict {
   const empty = calls.findLast((call) => foundEmpty(call, batches));
-  const messages = countMessages(calls, batches, empty?.invoke.index ?? -1);
+  const messages = countMessages(calls, batches, empty);
   const sumPositive = (numberOf: (message: Message) => number): number =>
     messages.reduce((total, message) => total + Math.max(0, numberOf(message)), 0);
   const due = messages.filter(({ dueCount, takenCount }) => dueCount > takenCount);
@@ -185,7 +183,8 @@ function judgeLists(calls: readonly Call[], options: TotalQueueOptions): Verdict
   const batches = new Batches(calls);
   const verdict = judge(calls, batches, options);
   if (verdict.valid !== false || !batches.areAmbiguous) return verdict;
-  if (judge(calls, new Batches(calls, true), options).valid === false) return verdict;
+  const listsAsBatches = new Batches(calls, { allListsAreBatches: true });
+  if (judge(calls, listsAsBatches, options).valid === false) return verdict;
   return undecided(
     'The history fails if its lists are elements, but not if they are batches',
     'Record a batch as one enqueue for each element, or a list that is one element as an object.',

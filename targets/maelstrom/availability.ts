@@ -3,7 +3,7 @@
  * definite refusal, such as a failed compare-and-set, counts against it like a time-out.
  */
 import { entriesOf } from '../../checkers/common/calls.ts';
-import { errorWords } from '../../checkers/standard/errors.ts';
+import { errorWords } from '../../checkers/standard/error-kinds.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';

@@ -1,11 +1,9 @@
 /**
- * Checks reads of past revisions and the events of watches. Both say what the store held at some revision. A report
- * does not always tell that, because nobody knows which of the writes that timed out took effect. So they are not
- * compared with one order of the writes. Instead they restrict the model: each order passes through each revision once,
- * and the step that makes a revision is allowed only if it agrees with all that was seen of that revision.
+ * Checks reads of past revisions and the events of watches. Both claim what the store held at some revision. The writes
+ * alone do not determine that, because it is unknown which of those that timed out took effect. So the claims restrict
+ * the model for the search: a write may create a revision only if it agrees with all claims about that revision.
  *
- * To fail, that search must try all orders. So the usual violations, which contradict an acknowledged write, are looked
- * for first.
+ * To fail, that search must try all orders. So `findContradiction` first looks for the usual violations without one.
  */
 import { addTo } from '../../../harness/base/collections.ts';
 import { firstIndexWhere } from '../../../harness/base/searching.ts';
@@ -17,7 +15,7 @@ import { actionsOf, requestOf, responseOf, type Entry } from './requests.ts';
 import { EMPTY, entryOf, isInRange, readsPast, shows, stepStore, type Store } from './store.ts';
 import { describeChange, describeWatch, type Change } from './watches.ts';
 
-/** An operation that only the restricted model has. It demands that the store reaches the revision of `result`. */
+/** An operation that only the restricted model has. It demands the last revision that any watch has seen. */
 export const REACH = 'reach';
 
 export const NO_ORDER = 'No order of the writes fits all responses and watches.';
@@ -31,9 +29,38 @@ export interface Answer extends ModelOperation {
 /** Why the store cannot get to a revision. The sentence is built lazily, because a search meets many and shows one. */
 interface Objection {
   readonly revision: number;
-  /** Whether it concerns a write that is known to have made this revision. */
-  readonly isCertain: boolean;
+  /** Whether the rejected write was acknowledged, and so is known to have made this revision. */
+  readonly isAcknowledged: boolean;
   readonly explain: () => string;
+}
+
+/** Collects the restricted model's rejections during a search, to explain a failure afterwards. */
+class Objections {
+  /** The objection to the order that got furthest. */
+  #furthest: Objection | undefined;
+  #highestAccepted = EMPTY.revision;
+
+  /** At the same revision, an objection to an acknowledged write replaces any other. */
+  add(objection: Objection): void {
+    const { revision, isAcknowledged } = objection;
+    const known = this.#furthest?.revision ?? 0;
+    if (revision > known || (revision === known && isAcknowledged)) this.#furthest = objection;
+  }
+
+  accept(revision: number): void {
+    this.#highestAccepted = Math.max(this.#highestAccepted, revision);
+  }
+
+  /** Whether an acknowledged write was rejected, and no order got past its revision. */
+  get areConclusive(): boolean {
+    return this.#furthest?.isAcknowledged === true && this.#furthest.revision > this.#highestAccepted;
+  }
+
+  explain(): string {
+    if (this.#furthest === undefined) return NO_ORDER;
+    const { explain, isAcknowledged } = this.#furthest;
+    return isAcknowledged ? explain() : `${explain()} No other order of the writes fits either.`;
+  }
 }
 
 export class Past {
@@ -42,9 +69,6 @@ export class Past {
   readonly #reads = new Map<number, Answer[]>();
   /** The changes of the acknowledged writes, in order of revision. */
   readonly #changes: readonly Change[];
-  #objection: Objection | undefined;
-  /** The highest revision that a step has made. */
-  #reached = 1;
 
   constructor(answers: readonly Answer[], audience: Audience) {
     this.#audience = audience;
@@ -67,72 +91,49 @@ export class Past {
     const byKey = Map.groupBy(this.#changes, ({ key }) => key);
     for (const [revision, reads] of this.#reads) {
       for (const read of reads) {
-        for (const { key, modified } of responseOf(read)?.results.at(0)?.entries ?? []) {
-          if (modified > revision)
-            return blameRead(read, `The put of ${key} came after revision ${revision}`);
-          // The entry is outdated if its key has another acknowledged change up to the revision that was read.
-          const changes = byKey.get(key) ?? [];
-          const next = changes.at(
-            firstIndexWhere(0, changes.length, (at) => changes[at].revision > modified),
-          );
-          if (next !== undefined && next.revision <= revision)
-            return blameRead(read, `It missed the ${describeChange(next)}`);
-        }
+        const why = findWrongEntry(read, revision, byKey);
+        if (why !== undefined) return blameRead(read, why);
       }
     }
     // No step makes the first revision, so its reads are checked here.
     return this.#findWrongRead(EMPTY)?.();
   }
 
-  /** The model `etcd`, without the steps that contradict the past. */
-  restrictModel(): Model {
-    return defineModel<Store>({
+  /** The model `etcd` without the steps that contradict the past, and the objections that a search with it collects. */
+  restrictModel(): { model: Model; objections: Objections } {
+    const objections = new Objections();
+    const model = defineModel<Store>({
       ...(etcd as Model<Store>),
       operations: { ...etcd.operations, [REACH]: 'a watch has seen a revision' },
-      step: (store, operation) => this.#step(store, operation),
+      step: (store, operation) =>
+        operation.f === REACH ? this.#reach(store, objections) : this.#step(store, operation, objections),
     });
+    return { model, objections };
   }
 
-  /** After a search has failed: whether an acknowledged write contradicts the past in each order that gets to it. */
-  get isToBlame(): boolean {
-    return this.#objection?.isCertain === true && this.#objection.revision > this.#reached;
-  }
-
-  /** After a search with the restricted model has failed: what stopped the order that got furthest. */
-  explainFailure(): string {
-    if (this.#objection === undefined) return NO_ORDER;
-    const { explain, isCertain } = this.#objection;
-    return `${explain()}${isCertain ? '' : ' No other order of the writes fits either.'}`;
-  }
-
-  #step(store: Store, operation: ModelOperation): Store | undefined {
-    const { furthest } = this.#audience;
+  #reach(store: Store, objections: Objections): Store | undefined {
+    const { furthest: watch } = this.#audience;
+    if (watch === undefined || watch.last <= store.revision) return store;
     const revision = store.revision + 1;
-    if (operation.f === REACH) {
-      if (furthest === undefined || furthest.last < revision) return store;
-      const explain = (): string =>
-        `${describeWatch(furthest)} got as far as revision ${furthest.last}, but no write made revision ${revision}.`;
-      this.#recordObjection({ revision, isCertain: false, explain });
-      return undefined;
-    }
-    const next = stepStore(store, operation);
-    if (next?.revision !== revision) return next;
-    const explain =
-      this.#findWrongRead(next) ?? this.#findWrongEvent(store, next) ?? this.#findMissedEvent(store, next);
-    if (explain === undefined) {
-      this.#reached = Math.max(this.#reached, revision);
-      return next;
-    }
-    const isCertain = operation.result !== undefined;
-    this.#recordObjection({ revision, isCertain, explain });
+    const explain = (): string =>
+      `${describeWatch(watch)} got as far as revision ${watch.last}, but no write made revision ${revision}.`;
+    objections.add({ revision, isAcknowledged: false, explain });
     return undefined;
   }
 
-  /** Keeps the objection of the order that got furthest. At the same revision, a certain one wins. */
-  #recordObjection(objection: Objection): void {
-    const known = this.#objection?.revision ?? 0;
-    if (objection.revision > known || (objection.revision === known && objection.isCertain))
-      this.#objection = objection;
+  #step(store: Store, operation: ModelOperation, objections: Objections): Store | undefined {
+    const next = stepStore(store, operation);
+    const revision = store.revision + 1;
+    const makesRevision = next?.revision === revision;
+    if (!makesRevision) return next;
+    const explain =
+      this.#findWrongRead(next) ?? this.#findWrongEvent(store, next) ?? this.#findMissedEvent(store, next);
+    if (explain === undefined) {
+      objections.accept(revision);
+      return next;
+    }
+    objections.add({ revision, isAcknowledged: operation.result !== undefined, explain });
+    return undefined;
   }
 
   #findWrongRead({ revision, entries }: Store): Objection['explain'] | undefined {
@@ -153,20 +154,18 @@ export class Past {
       const { previous, isCreate = false } = event;
       const blameEvent = (flaw: string): string =>
         `${describeWatch(watch)} got the ${describeChange(event)}, but ${flaw}.`;
-      if (old === current || current?.value !== event.value)
-        return () =>
-          blameEvent(
-            `that revision has the ${listChanges(before, after).map(describeChange).join(' and the ')}`,
-          );
+      // A step keeps the same entry object for each key that it does not change.
+      const hasHappened = old !== current && current?.value === event.value;
+      const describeChanges = (): string => listChanges(before, after).map(describeChange).join(' and the ');
+      if (!hasHappened) return () => blameEvent(`that revision has the ${describeChanges()}`);
       const isNew = old === undefined;
       if (this.#audience.knowsCreation && isCreate !== isNew)
         return () => blameEvent(`IsCreate is ${isCreate}, and the key ${isNew ? 'was new' : 'existed'}`);
       if (previous !== undefined && !isSameEntry(previous, old)) {
         const claimed = [{ ...previous, key: event.key }];
+        const stored = isNew ? [] : [old];
         return () =>
-          blameEvent(
-            `PrevValue is ${entryWords(claimed)}, and the store had ${entryWords(isNew ? [] : [old])}`,
-          );
+          blameEvent(`PrevValue is ${entryWords(claimed)}, and the store had ${entryWords(stored)}`);
       }
     }
     return undefined;
@@ -176,6 +175,17 @@ export class Past {
     const missed = listChanges(before, after).find((change) => this.#audience.hasMissed(change));
     return missed && (() => this.#audience.explainMiss(missed));
   }
+}
+
+/** Why an entry of the read cannot belong to this revision, judged by the acknowledged changes of each key. */
+function findWrongEntry(read: Answer, revision: number, byKey: Map<string, Change[]>): string | undefined {
+  for (const { key, modified } of responseOf(read)?.results.at(0)?.entries ?? []) {
+    if (modified > revision) return `The put of ${key} came after revision ${revision}`;
+    const changes = byKey.get(key) ?? [];
+    const next = changes.at(firstIndexWhere(0, changes.length, (at) => changes[at].revision > modified));
+    if (next !== undefined && next.revision <= revision) return `It missed the ${describeChange(next)}`;
+  }
+  return undefined;
 }
 
 function blameRead(read: Answer, why: string): string {
@@ -198,11 +208,10 @@ function listChanges(before: Store, after: Store): Change[] {
   const { revision, entries } = after;
   const puts = entries.filter(({ modified }) => modified === revision);
   const kept = new Set(entries.map(({ key }) => key));
+  const deleted = before.entries.filter(({ key }) => !kept.has(key));
   return [
     ...puts.map(({ key, value }) => ({ key, value, revision })),
-    ...before.entries
-      .filter(({ key }) => !kept.has(key))
-      .map(({ key }) => ({ key, value: undefined, revision })),
+    ...deleted.map(({ key }) => ({ key, value: undefined, revision })),
   ];
 }
 

@@ -70,13 +70,14 @@ const responses = new WeakMap<JsonObject, Response>();
 
 export function requestOf({ f, argument }: ModelOperation): Request {
   return cached(requests, argument, (input) => {
+    // The request of a `txn` is in the field `Txn`, and so on.
     const name = f[0].toUpperCase() + f.slice(1);
-    const body = map(input[name], name);
+    const body = asMap(input[name], name);
     return {
-      conditions: maps(body, 'Conditions').map(conditionOf),
-      onSuccess: f === 'range' ? [rangeOf(body)] : maps(body, 'OperationsOnSuccess').map(actionOf),
-      onFailure: maps(body, 'OperationsOnFailure').map(actionOf),
-      revision: number(body, 'Revision'),
+      conditions: mapsAt(body, 'Conditions').map(conditionOf),
+      onSuccess: f === 'range' ? [rangeOf(body)] : mapsAt(body, 'OperationsOnSuccess').map(actionOf),
+      onFailure: mapsAt(body, 'OperationsOnFailure').map(actionOf),
+      revision: numberAt(body, 'Revision'),
       lease: leaseOf(body),
     };
   });
@@ -87,12 +88,12 @@ export function responseOf({ result }: ModelOperation): Response | undefined {
   if (result === undefined) return undefined;
   return cached(responses, result, (output) => {
     const { Range: range } = output;
-    const txn = map(output['Txn'] ?? {}, 'Txn');
+    const txn = asMap(output['Txn'] ?? {}, 'Txn');
     return {
-      revision: number(output, 'Revision'),
+      revision: numberAt(output, 'Revision'),
       hasSucceeded: txn['Failure'] !== true,
-      results: (isJsonObject(range) ? [range] : maps(txn, 'Results')).map(resultOf),
-      refusal: text(output, 'ClientError'),
+      results: (isJsonObject(range) ? [range] : mapsAt(txn, 'Results')).map(resultOf),
+      refusal: textAt(output, 'ClientError'),
     };
   });
 }
@@ -103,87 +104,88 @@ export function actionsOf({ onSuccess, onFailure }: Request, { hasSucceeded }: R
 }
 
 function conditionOf(condition: JsonObject): Condition {
-  const key = text(condition, 'Key');
-  const version = number(condition, 'ExpectedVersion');
+  const key = textAt(condition, 'Key');
+  const version = numberAt(condition, 'ExpectedVersion');
+  // A condition sets one of its two fields, and the other one is 0. A revision of 0 demands that the key is absent.
   if (version > 0) return { key, field: 'version', expected: version };
-  return { key, field: 'modified', expected: number(condition, 'ExpectedRevision') };
+  return { key, field: 'modified', expected: numberAt(condition, 'ExpectedRevision') };
 }
 
 function actionOf(action: JsonObject): Action {
   const { Type: type } = action;
-  if (type === 'range-operation') return rangeOf(map(action['Range'], 'Range'));
+  if (type === 'range-operation') return rangeOf(asMap(action['Range'], 'Range'));
   if (type === 'delete-operation')
-    return { does: 'delete', key: text(map(action['Delete'], 'Delete'), 'Key') };
+    return { does: 'delete', key: textAt(asMap(action['Delete'], 'Delete'), 'Key') };
   if (type !== 'put-operation')
     throw unreadable('Type', 'range-operation, put-operation or delete-operation', type);
-  const put = map(action['Put'], 'Put');
-  return { does: 'put', key: text(put, 'Key'), value: valueOf(put), lease: leaseOf(put) };
+  const put = asMap(action['Put'], 'Put');
+  return { does: 'put', key: textAt(put, 'Key'), value: valueOf(put), lease: leaseOf(put) };
 }
 
 function rangeOf(range: JsonObject): Range {
   return {
     does: 'get',
-    key: text(range, 'Start'),
-    end: text(range, 'End'),
-    limit: number(range, 'Limit'),
+    key: textAt(range, 'Start'),
+    end: textAt(range, 'End'),
+    limit: numberAt(range, 'Limit'),
     hasValues: range['KeysOnly'] !== true,
   };
 }
 
 function resultOf(result: JsonObject): ActionResult {
-  const entries = maps(result, 'KVs').map(entryFrom);
-  return { entries, count: number(result, 'Count') + number(result, 'Deleted') };
+  const entries = mapsAt(result, 'KVs').map(entryFrom);
+  return { entries, count: numberAt(result, 'Count') + numberAt(result, 'Deleted') };
 }
 
 export function entryFrom(entry: JsonObject): Entry {
   return {
-    key: text(entry, 'Key'),
+    key: textAt(entry, 'Key'),
     value: valueOf(entry),
-    modified: number(entry, 'ModRevision'),
-    version: number(entry, 'Version'),
+    modified: numberAt(entry, 'ModRevision'),
+    version: numberAt(entry, 'Version'),
   };
 }
 
 export function valueOf(holder: JsonObject): string {
-  const value = map(holder['Value'] ?? {}, 'Value');
-  const hash = number(value, 'Hash');
-  return hash === 0 ? JSON.stringify(text(value, 'Value')) : `#${hash}`;
+  const value = asMap(holder['Value'] ?? {}, 'Value');
+  const hash = numberAt(value, 'Hash');
+  return hash === 0 ? JSON.stringify(textAt(value, 'Value')) : `#${hash}`;
 }
 
-/** Ids have 64 bits, so the readers give most of them as text. */
+/** An id has 64 bits, so the history has it as text if a number would round it. */
 function leaseOf(holder: JsonObject): string {
-  return typeof holder['LeaseID'] === 'string' ? holder['LeaseID'] : String(number(holder, 'LeaseID'));
+  return typeof holder['LeaseID'] === 'string' ? holder['LeaseID'] : String(numberAt(holder, 'LeaseID'));
 }
 
 function cached<T>(cache: WeakMap<JsonObject, T>, value: Json, parse: (object: JsonObject) => T): T {
-  return cache.getOrInsertComputed(map(value, 'Input and Output'), parse);
+  return cache.getOrInsertComputed(asMap(value, 'Input and Output'), parse);
 }
 
-export function map(value: Json | undefined, name: string): JsonObject {
+export function asMap(value: Json | undefined, name: string): JsonObject {
   if (isJsonObject(value)) return value;
   throw unreadable(name, 'a map', value);
 }
 
-export function maps(holder: JsonObject, name: string): JsonObject[] {
+export function mapsAt(holder: JsonObject, name: string): JsonObject[] {
   const value = holder[name] ?? [];
-  if (Array.isArray(value)) return (value as readonly Json[]).map((item) => map(item, name));
+  if (Array.isArray(value)) return (value as readonly Json[]).map((item) => asMap(item, name));
   throw unreadable(name, 'a list', value);
 }
 
-export function number(holder: JsonObject, name: string): number {
+export function numberAt(holder: JsonObject, name: string): number {
   const value = holder[name] ?? 0;
   if (typeof value === 'number') return value;
   throw unreadable(name, 'a number', value);
 }
 
-export function text(holder: JsonObject, name: string): string {
+export function textAt(holder: JsonObject, name: string): string {
   const value = holder[name] ?? '';
   if (typeof value === 'string') return value;
   throw unreadable(name, 'a string', value);
 }
 
 /** Undefined if the field is missing. */
-export function flag(holder: JsonObject, name: string): boolean | undefined {
+export function flagAt(holder: JsonObject, name: string): boolean | undefined {
   const value = holder[name] ?? undefined;
   if (value === undefined || typeof value === 'boolean') return value;
   throw unreadable(name, 'true or false', value);

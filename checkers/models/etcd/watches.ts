@@ -4,7 +4,8 @@
  * events are those of the store, and all of them, is a question for past.ts.
  */
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
-import { entryFrom, flag, map, maps, number, text, unreadable, valueOf, type Entry } from './requests.ts';
+import { asMap, entryFrom, flagAt, mapsAt, numberAt, textAt, unreadable, valueOf } from './requests.ts';
+import type { Entry } from './requests.ts';
 
 /** What a revision did to one key. */
 export interface Change {
@@ -40,22 +41,22 @@ export interface Watch {
 
 /** Throws a UsageError if the value is not a watch. */
 export function readWatch(value: Json, place: string): Watch {
-  const watch = map(value, 'each watch');
-  const request = map(watch['Request'], 'Request');
-  const responses = maps(watch, 'Responses').map((response) => ({
-    events: maps(response, 'Events').map(readEvent),
-    progress: flag(response, 'IsProgressNotify') === true ? number(response, 'Revision') : undefined,
+  const watch = asMap(value, 'each watch');
+  const request = asMap(watch['Request'], 'Request');
+  const responses = mapsAt(watch, 'Responses').map((response) => ({
+    events: mapsAt(response, 'Events').map(readEvent),
+    progress: flagAt(response, 'IsProgressNotify') === true ? numberAt(response, 'Revision') : undefined,
   }));
   const informative = responses.filter(({ events, progress }) => events.length > 0 || progress !== undefined);
   const earliest = informative.at(0);
   const latest = informative.at(-1);
-  const requested = number(request, 'Revision');
+  const requested = numberAt(request, 'Revision');
   // Without a revision, a watch begins when the server gets the request. Only its first response tells when that was.
   const observedFirst = earliest?.events.at(0)?.revision ?? (earliest?.progress ?? 0) + 1;
   return {
     place,
-    key: text(request, 'Key'),
-    isPrefix: flag(request, 'WithPrefix') === true,
+    key: textAt(request, 'Key'),
+    isPrefix: flagAt(request, 'WithPrefix') === true,
     responses: informative,
     first: requested > 0 ? requested : observedFirst,
     last: latest?.progress ?? latest?.events.at(-1)?.revision ?? 0,
@@ -67,10 +68,10 @@ function readEvent(event: JsonObject): WatchEvent {
   if (type !== 'put-operation' && type !== 'delete-operation')
     throw unreadable('Type', 'put-operation or delete-operation', type);
   return {
-    key: text(event, 'Key'),
+    key: textAt(event, 'Key'),
     value: type === 'put-operation' ? valueOf(event) : undefined,
-    revision: number(event, 'Revision'),
-    isCreate: flag(event, 'IsCreate'),
+    revision: numberAt(event, 'Revision'),
+    isCreate: flagAt(event, 'IsCreate'),
     previous: isJsonObject(previous) ? entryFrom(previous) : undefined,
   };
 }

@@ -71,12 +71,13 @@ async function checkPast<Result extends Judgement>(
   added: History,
   run: RunCheck<Result>,
 ): Promise<Result> {
-  const result = await run({ added, madeModel: past.restrictModel(), explain: false });
+  const { model, objections } = past.restrictModel();
+  const result = await run({ added, madeModel: model, explain: false });
   if (result.valid !== false) return result;
-  if (past.isToBlame) return overrule(result, false, past.explainFailure());
+  if (objections.areConclusive) return overrule(result, false, objections.explain());
   const plain = await run({});
   if (plain.valid === false) return plain;
-  return overrule(result, false, plain.valid === true ? past.explainFailure() : NO_ORDER);
+  return overrule(result, false, plain.valid === true ? objections.explain() : NO_ORDER);
 }
 
 function describeUsedStore(responses: readonly Answer[]): string {

@@ -8,7 +8,7 @@ import { linearizable } from '../../../checkers/linearizable/index.ts';
 import { mutualExclusion } from '../../../checkers/locks/mutual-exclusion.ts';
 import { files } from '../../../checkers/models/files.ts';
 import { electionSafety } from '../../../checkers/replication/election-safety.ts';
-import { errorWords } from '../../../checkers/standard/errors.ts';
+import { errorWords } from '../../../checkers/standard/error-kinds.ts';
 import { counter } from '../../../checkers/workloads/counter.ts';
 import { describeMismatch } from '../../../harness/history/checker.ts';
 import { callsAt } from '../../../harness/history/operation.ts';
