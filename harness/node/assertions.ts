@@ -94,8 +94,7 @@ export class NodeAssertions {
     const misuse = describeMisuse(condition, name);
     if (misuse !== undefined) this.#fail(String(name), { mistake: misuse });
     else if (!condition) this.#fail(name as string, details);
-    else if (this.#held.size < NAMES_MAX.held && addIfNew(this.#held, name as string))
-      this.#plan.log('debug', 'always', { name: name as string, held: true });
+    else if (this.#held.size < NAMES_MAX.held) this.#logHeldOnce('always', name as string, this.#held);
   }
 
   #fail(name: string, details: unknown): void {
@@ -109,7 +108,7 @@ export class NodeAssertions {
     const at = placeName(stack.find(({ file }) => file !== stack[0].file && file !== ''));
     const loggedDetails = details === undefined ? {} : { details: toLoggable(details) };
     this.record('error', 'always', { name, held: false, at, trueTime: this.#plan.wall(), ...loggedDetails });
-    // This comes last, because a function of the program can be stopped at any line and then started again.
+    // This comes last: a `NodeFunction` can be stopped at any line, and its retry must then still log the failure.
     this.#failed.add(name);
   }
 
@@ -120,7 +119,13 @@ export class NodeAssertions {
   }
 
   reached(name: string): void {
-    if (addIfNew(this.#reached, name)) this.#plan.log('debug', 'sometimes', { name, held: true });
+    this.#logHeldOnce('sometimes', name, this.#reached);
+  }
+
+  #logHeldOnce(event: 'always' | 'sometimes', name: string, logged: Set<string>): void {
+    if (logged.has(name)) return;
+    logged.add(name);
+    this.#plan.log('debug', event, { name, held: true });
   }
 
   isRare(name: string): boolean {
@@ -135,12 +140,6 @@ export class NodeAssertions {
     }
     return chance > 0 && rare.random().chance(chance);
   }
-}
-
-function addIfNew(names: Set<string>, name: string): boolean {
-  if (names.has(name)) return false;
-  names.add(name);
-  return true;
 }
 
 /** Finds the wrong arguments with which an `always` could never fail. Programs run without a type check. */

@@ -98,7 +98,7 @@ export class ClientPort extends RequestRouter {
     const name = getHandlerName(request);
     if (name === '') return () => this.#help(headers.host ?? `${this.#options.host}:${this.#options.port}`);
     const handler = this.find(name);
-    if (method !== 'POST' && !this.isOwn(name))
+    if (method !== 'POST' && !this.isProbe(name))
       throw new Refused(405, `'${name}' takes POST with a JSON object, not ${method}`);
     return handler;
   }

@@ -62,6 +62,7 @@ export class DurableFile {
       const { pieces } = this.#batch;
       if (pieces.length === 0) return synced?.bytes;
       const { size = 0, bytes = new Uint8Array() } = synced ?? {};
+      // The unsynced appends follow the synced bytes, and supply the rest of the range.
       const from = Math.max(0, offset - size);
       const parts = [bytes, Buffer.concat(pieces).subarray(from, from + length - bytes.length)];
       // Copied into its own memory: a small Buffer shares a pool, which would make it differ from a simulated read.
@@ -76,8 +77,9 @@ export class DurableFile {
   sync(): Promise<void> {
     const batch = this.#batch;
     batch.commit ??= this.#enqueue(() => {
+      // `replace` or `remove` may have begun a new batch already.
       if (this.#batch === batch) this.#batch = emptyBatch();
-      return this.#disableOnFailure(() => this.#write(batch.pieces));
+      return this.#disableOnFailure(() => this.#commit(batch.pieces));
     });
     return batch.commit;
   }
@@ -92,7 +94,7 @@ export class DurableFile {
     await this.#enqueue(() =>
       this.#disableOnFailure(async () => {
         await this.#gate.enter('replace', this.#path);
-        await this.#close();
+        await this.#closeHandle();
         await withFile(this.#temporaryPath, 'w', async (file) => {
           await file.writeFile(content);
           await file.sync();
@@ -108,7 +110,7 @@ export class DurableFile {
     return this.#enqueue(() =>
       this.#disableOnFailure(async () => {
         await this.#gate.enter('remove', this.#path);
-        await this.#close();
+        await this.#closeHandle();
         await ignoreMissing(unlink(this.#path));
         await this.#syncDirectory();
       }),
@@ -139,18 +141,18 @@ export class DurableFile {
   /** Closes the file after all pending operations. Unsynced data is lost. */
   async close(): Promise<void> {
     await this.#lastOperation;
-    await this.#close();
+    await this.#closeHandle();
   }
 
-  async #write(pieces: readonly Uint8Array[]): Promise<void> {
+  async #commit(pieces: readonly Uint8Array[]): Promise<void> {
     if (pieces.length === 0) return;
     this.#committing = pieces;
     await this.#gate.enter('sync', this.#path);
-    this.#writing = this.#append(Buffer.concat(pieces));
+    this.#writing = this.#writeAndSync(Buffer.concat(pieces));
     await this.#writing;
   }
 
-  async #append(bytes: Buffer): Promise<void> {
+  async #writeAndSync(bytes: Buffer): Promise<void> {
     const handle = await this.#openForAppend();
     // A write only copies the bytes to the kernel, so a synchronous one is faster than the thread pool.
     for (let written = 0; written < bytes.length;) written += writeSync(handle.fd, bytes, written);
@@ -170,7 +172,7 @@ export class DurableFile {
     return this.#handle;
   }
 
-  async #close(): Promise<void> {
+  async #closeHandle(): Promise<void> {
     await this.#handle?.close();
     this.#handle = undefined;
   }

@@ -102,7 +102,7 @@ export async function openNode(
   const { clock, gate, moments } = faults;
   const beforeEvent = (): void => faults.beforeEvent();
   const disk = await openDisk(config.dataDirectory, gate);
-  const timers = stoppableTimers(beforeEvent);
+  const timers = createStoppableTimers(beforeEvent);
   const opened: { close(): Promise<void> | void }[] = [timers];
   const stop = async (): Promise<void> => {
     await Promise.all(opened.splice(0).map(async (part) => part.close()));
@@ -111,10 +111,10 @@ export async function openNode(
   try {
     const network = await startNetwork(config, log);
     opened.push(network);
-    const own = { ...faults.handlers(disk), '_/assertions': () => assertions?.failure ?? null };
+    const probeHandlers = { ...faults.handlers(disk), '_/assertions': () => assertions?.failure ?? null };
     const answered = (name: string): void => moments?.answered(name);
     const services = { network, disk, log, clock };
-    const clients = await openClientPort({ ...address, ...services, own, beforeEvent, answered });
+    const clients = await openClientPort({ ...address, ...services, probeHandlers, beforeEvent, answered });
     opened.push(clients);
     const context: NodeContext = {
       id,
@@ -152,7 +152,7 @@ export async function openNode(
 }
 
 /** Real timers that neither fire nor keep the process alive after `close`. */
-function stoppableTimers(beforeEvent: () => void): NodeTimers & { close(): void } {
+function createStoppableTimers(beforeEvent: () => void): NodeTimers & { close(): void } {
   const pending = new Set<() => void>();
   let isClosed = false;
   return {

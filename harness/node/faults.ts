@@ -1,7 +1,5 @@
 /**
- * Faults that a real node causes in itself, because they lie between its program and the system: a faulty disk, a wrong
- * wall clock, slowness, and crashes at a fail point or with a torn write. The harness sends the desired faults as a
- * request or in a file (fault-state.ts).
+ * Lets a real node cause the faults of its fault state (fault-state.ts) in itself, on the harness's request.
  *
  * This way, the faults need no privileges, no kernel modules and no changes to the host, and work the same in
  * containers and processes. The trade-off: programs that do not use `NodeContext` get no disk errors.
@@ -31,8 +29,7 @@ const MIB = 1024 * 1024;
 const DESCRIPTORS_TRIED = 64;
 /** The exit code that shells and container engines report after SIGKILL. */
 const EXIT_KILLED = 137;
-/** Milliseconds of processor time for the processor probe: the default, the maximum, and the length of one slice. */
-const BURN_MS = { usual: 100, most: 1000, slice: 2 } as const;
+const CPU_PROBE_MS = { default: 100, max: 1000, slice: 2 } as const;
 
 export class NodeFaults {
   readonly clock: NodeClock = skewedClock(() => this.#state.clock);
@@ -48,7 +45,7 @@ export class NodeFaults {
   readonly #onFatalFault: ((family: string) => void) | undefined;
   #disk: OpenDisk | undefined;
   #state: FaultState = { revision: -1 };
-  #fileVersion = '';
+  #fileVersion: string | undefined;
   #isDying = false;
 
   /**
@@ -68,8 +65,8 @@ export class NodeFaults {
     this.#random = createRandom(seed).fork('faults');
     const beforeEvent = (): void => this.beforeEvent();
     this.gate = new DiskGate({ trouble: () => this.#state.disk ?? {}, random: this.#random, beforeEvent });
-    this.#readFile();
-    // Unless it has `start`, an ambush in the file was meant for the previous process.
+    this.#applyFileIfChanged();
+    // Reading the file has laid its ambush. Unless that aims at a `start`, it was meant for the previous process.
     if (this.#state.ambush?.on.includes('start') !== true) this.moments.lay(undefined);
   }
 
@@ -83,7 +80,7 @@ export class NodeFaults {
     if (busyMs === 0) return;
     blockThread(busyMs);
     try {
-      this.#readFile();
+      this.#applyFileIfChanged();
     } catch {
       // The harness is still writing the file. It is read again at the next event.
     }
@@ -133,11 +130,11 @@ export class NodeFaults {
     this.#points.arm(crash === undefined || this.#hasFired(crash) ? undefined : crash);
   }
 
-  #readFile(): void {
+  #applyFileIfChanged(): void {
     if (this.#file === undefined) return;
     const stats = statSync(this.#file, { throwIfNoEntry: false });
     // File systems have coarse clocks, so a replaced file may have the same time as its predecessor.
-    const version = stats === undefined ? '' : `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
+    const version = stats && `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
     if (version === this.#fileVersion) return;
     try {
       this.#apply(parseFaultState(JSON.parse(readFileSync(this.#file, 'utf8')) as Json));
@@ -169,6 +166,7 @@ export class NodeFaults {
     }
   }
 
+  /** A file keeps the latest crash's id across restarts. Without the file, the comparison with NaN is false. */
   #hasFired({ id }: ArmedCrash): boolean {
     return this.#file !== undefined && id <= Number.parseInt(tryReadFile(getFiredCrashFile(this.#file)), 10);
   }
@@ -189,7 +187,6 @@ function dieNow(): never {
   process.exit(EXIT_KILLED);
 }
 
-/** Allocates memory without end, until the system ends this process or the process reaches the limit. */
 function exhaustMemory(limitMiB: Json | undefined): Json {
   if (typeof limitMiB !== 'number' || !(limitMiB > 0))
     throw new Refused(400, 'expected a number limitMiB above 0');
@@ -217,15 +214,15 @@ function probeDescriptors(): Json {
   }
 }
 
-/** Uses this much CPU time in slices, between which other work runs. Returns how long that took. */
-async function burnCpu(cpuMs: Json = BURN_MS.usual): Promise<Json> {
-  if (typeof cpuMs !== 'number' || !(cpuMs > 0 && cpuMs <= BURN_MS.most))
-    throw new Refused(400, `expected a number cpuMs above 0 and up to ${BURN_MS.most}`);
+/** Uses CPU time in slices, so that the node's other work runs between them. */
+async function burnCpu(cpuMs: Json = CPU_PROBE_MS.default): Promise<Json> {
+  if (typeof cpuMs !== 'number' || !(cpuMs > 0 && cpuMs <= CPU_PROBE_MS.max))
+    throw new Refused(400, `expected a number cpuMs above 0 and up to ${CPU_PROBE_MS.max}`);
   const begun = performance.now();
   let burntMs = 0;
   while (burntMs < cpuMs) {
     const before = usedCpuMs();
-    while (usedCpuMs() - before < BURN_MS.slice);
+    while (usedCpuMs() - before < CPU_PROBE_MS.slice);
     burntMs += usedCpuMs() - before;
     await new Promise((resolve) => setImmediate(resolve));
   }

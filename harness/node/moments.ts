@@ -1,7 +1,5 @@
 /**
- * A *moment* is a crash point that every program has without marking it: a response or a message has left, the disk has
- * done something, or the role has changed. An *ambush* is the nemesis's order to a node to die at such a moment. All
- * runtimes wrap the program's context with this file.
+ * Carries out an ambush: wraps the program's context on every runtime, and crashes the node at one of its moments.
  *
  * The node chooses the moment itself, because no list of its moments exists. A heartbeat is sent a thousand times for
  * each compaction, and both should get the same number of crashes. So the chance to die at a moment grows with the time
@@ -121,11 +119,10 @@ export class Moments {
     if (kind === 'send' || kind === 'answer') active.sentAt = this.#options.now();
     if (active.chosen === undefined) {
       const isUnsynced = ambush.on.includes('unsynced') && this.#hasSentUnsynced(active);
-      let chosen = this.#findRoleChange(active);
-      if (chosen === undefined && this.#decideToChoose(active, isUnsynced ? 'unsynced' : kind, moment))
-        chosen = moment;
-      if (chosen === undefined) return;
-      active.chosen = { moment: chosen, momentsLeft: ambush.later };
+      const momentClass = isUnsynced ? 'unsynced' : kind;
+      const roleChange = this.#noteRoleChange(active);
+      if (roleChange === undefined && !this.#decideToChoose(active, momentClass, moment)) return;
+      active.chosen = { moment: roleChange ?? moment, momentsLeft: ambush.later };
     }
     active.chosen.momentsLeft--;
     if (active.chosen.momentsLeft >= 0) return;
@@ -151,13 +148,14 @@ export class Moments {
     const now = this.#options.now();
     const last = lastSeenMs.get(moment);
     lastSeenMs.set(moment, now);
-    // The names that have been seen share one rate of crashes. A new name may be rare, so it gets the full rate.
+    // Crashes are a Poisson process with a mean gap of `meanMs`. The names that have been seen share its rate equally.
+    // A new name may be rare, so it gets the full rate since the ambush was laid.
     const waitedMs = last === undefined ? now - since : (now - last) / lastSeenMs.size;
     return ambush.meanMs === 0 || random.chance(1 - Math.exp(-waitedMs / ambush.meanMs));
   }
 
   /** A program announces no change of its role, so the change is noticed at the next thing that the program does. */
-  #findRoleChange(active: ActiveAmbush): string | undefined {
+  #noteRoleChange(active: ActiveAmbush): string | undefined {
     const { on } = active.ambush;
     if (!on.includes('role') && !on.includes('lead')) return undefined;
     const before = active.status;
@@ -166,8 +164,8 @@ export class Moments {
     active.status = status;
     const { role = 'a node', epoch } = status;
     const hasChanged = before !== undefined && (before.role !== status.role || before.epoch !== epoch);
-    const isWanted = on.includes('lead') ? role === 'leader' || role === 'primary' : hasChanged;
-    return isWanted ? `became ${role}${epoch === undefined ? '' : ` of epoch ${epoch}`}` : undefined;
+    const triggersAmbush = on.includes('lead') ? role === 'leader' || role === 'primary' : hasChanged;
+    return triggersAmbush ? `became ${role}${epoch === undefined ? '' : ` of epoch ${epoch}`}` : undefined;
   }
 
   #status(): ActiveAmbush['status'] {

@@ -21,8 +21,8 @@ export interface RouterOptions {
   readonly disk: NodeDisk;
   /** Part of the answer to `_/health`. Changes when the node restarts. */
   readonly identity: JsonObject;
-  /** Additional handlers for the harness, by their full name, such as `_/points`. */
-  readonly own?: Readonly<Record<string, RequestHandler>>;
+  /** Additional probes, by their full name, such as `_/points`. */
+  readonly probeHandlers?: Readonly<Record<string, RequestHandler>>;
 }
 
 /** Describes the bug in the program that caused this error. Undefined if the error does not point to a bug. */
@@ -114,7 +114,7 @@ export function encodeAnswer<T>(
 
 export class RequestRouter implements NodeClients {
   readonly #options: RouterOptions;
-  readonly #own: ReadonlyMap<string, RequestHandler>;
+  readonly #probeHandlers: ReadonlyMap<string, RequestHandler>;
   #handlers: ReadonlyMap<string, RequestHandler> | undefined;
   #program: RunningNode | undefined;
   #diskProbes = 0;
@@ -122,15 +122,18 @@ export class RequestRouter implements NodeClients {
   constructor(options: RouterOptions) {
     this.#options = options;
     const { network } = options;
-    this.#own = new Map<string, RequestHandler>([
+    this.#probeHandlers = new Map<string, RequestHandler>([
       ['_/status', () => this.#status()],
       ['_/health', () => this.#health()],
       ['_/ping', ({ to, nonce, times }) => this.#ping(to, parseNonces(nonce, times))],
-      ['_/heard', ({ nonce, times }) => this.#heard(parseNonces(nonce, times))],
+      [
+        '_/heard',
+        ({ nonce, times }) => tallyProbes(parseNonces(nonce, times).map((id) => network.heard(id))),
+      ],
       ['_/disk', ({ file, offset }) => this.#disk(file, offset)],
       ['_/connections', () => network.connections()],
       ['_/hang-up', ({ to }) => withPeer(to, (peer) => ({ closed: network.hangUp(peer) }))],
-      ...Object.entries(options.own ?? {}),
+      ...Object.entries(options.probeHandlers ?? {}),
     ]);
   }
 
@@ -143,28 +146,27 @@ export class RequestRouter implements NodeClients {
     this.#program = program;
   }
 
-  /** Whether the handler belongs to the harness. People may use GET for these. */
-  isOwn(name: string): boolean {
-    return this.#own.has(name);
+  isProbe(name: string): boolean {
+    return this.#probeHandlers.has(name);
   }
 
   find(name: string): RequestHandler {
-    const own = this.#own.get(name);
-    if (own !== undefined) return own;
-    const handler = this.#handlers?.get(name);
+    const handler = this.#probeHandlers.get(name) ?? this.#handlers?.get(name);
     if (handler !== undefined) return handler;
     const refused =
       this.#handlers === undefined
         ? new Refused(503, `${this.#options.id} does not serve yet`)
         : new Refused(404, `no handler '${name}'`, { handlers: this.names });
+    // A missing handler is a bug only once the program has started.
     if (this.#program !== undefined) refused.mistake = this.#describeMissingHandler(name, this.#program);
     throw refused;
   }
 
   #describeMissingHandler(name: string, program: RunningNode): string {
-    const known = this.#handlers?.values().next().value;
     const served = this.#handlers === undefined ? 'nothing' : `only ${this.names.join(', ')}`;
-    const place = atFunction(known ?? Reflect.get(program, 'status'));
+    // Any function of the program leads the user to the file in which the handler is missing.
+    const anyHandler = this.#handlers?.values().next().value;
+    const place = atFunction(anyHandler ?? Reflect.get(program, 'status'));
     return (
       `the nodes have no handler '${name}' and serve ${served}${place}: add the handler to clients.serve({ … ` +
       '}), or change the name that the client calls'
@@ -208,10 +210,6 @@ export class RequestRouter implements NodeClients {
     });
   }
 
-  #heard(nonces: readonly string[]): Json {
-    return tallyProbes(nonces.map((nonce) => this.#options.network.heard(nonce)));
-  }
-
   #disk(file: Json | undefined, offset: Json | undefined): Promise<JsonObject> {
     if (file === undefined) return this.#probeDisk();
     if (typeof file !== 'string' || typeof offset !== 'number')
@@ -219,7 +217,6 @@ export class RequestRouter implements NodeClients {
     return this.#readByte(file, offset);
   }
 
-  /** Writes, reads and removes a small file. Returns the outcome and the duration in milliseconds. */
   async #probeDisk(): Promise<JsonObject> {
     const { disk, clock } = this.#options;
     // Uses a new file each time, because a file stays unusable after one failure (durable-file.ts).

@@ -140,26 +140,28 @@ export class SimCluster implements SimulatedCluster {
     this.world.observer = observer;
   }
 
-  inspect(look: (seen: Inspection) => void, everyMs?: number): void {
+  inspect(listener: (seen: Inspection) => void, everyMs?: number): void {
+    // Without an interval, the caller wants only failed assertions, each of which triggers an inspection.
+    const wantsStatuses = everyMs !== undefined;
     const inspectNodes = (): void => {
       const statuses: Record<NodeId, NodeStatus> = {};
       const failures: Record<NodeId, { readonly name: string }> = {};
       for (const member of this.#members.values()) {
-        const status = everyMs === undefined ? undefined : member.status();
+        const status = wantsStatuses ? member.status() : undefined;
         if (status !== undefined) statuses[member.id] = status;
         if (member.failure !== undefined) failures[member.id] = member.failure;
       }
-      look({ statuses, failures });
+      listener({ statuses, failures });
     };
     this.world.setInspector(inspectNodes, everyMs ?? Infinity);
   }
 
-  peek(look: (node: NodeId, status: NodeStatus | undefined) => void): void {
+  peek(listener: (node: NodeId, status: NodeStatus | undefined) => void): void {
     this.world.whenSettled(() => {
       for (const member of this.#members.values()) {
         // If `status` throws, the harness's requests for the status report that bug.
         const status = attempt(() => member.status());
-        look(member.id, status);
+        listener(member.id, status);
       }
     });
   }
@@ -179,7 +181,7 @@ export class SimCluster implements SimulatedCluster {
     try {
       await Promise.all(nodes.map((id) => this.#start(id)));
     } finally {
-      this.#assertRepeatable();
+      this.#throwIfRefused();
     }
   }
 
@@ -208,7 +210,7 @@ export class SimCluster implements SimulatedCluster {
 
   state(node: NodeId): Promise<NodeState> {
     return asPromise(() => {
-      this.#assertRepeatable();
+      this.#throwIfRefused();
       return this.#member(node).state;
     });
   }
@@ -262,7 +264,7 @@ export class SimCluster implements SimulatedCluster {
       // Detached first, so that the trace does not show messages in transit at the end as lost.
       this.world.observer = undefined;
       for (const member of this.#members.values()) member.kill('its cluster was stopped');
-      this.#assertRepeatable();
+      this.#throwIfRefused();
     });
   }
 
@@ -287,7 +289,7 @@ export class SimCluster implements SimulatedCluster {
     throw new HarnessError(`cannot replace the disk of ${node}: the node is ${state}, and must be down`);
   }
 
-  #assertRepeatable(): void {
+  #throwIfRefused(): void {
     const { refusal } = this.world;
     if (refusal !== undefined) throw refusal;
   }

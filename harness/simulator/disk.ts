@@ -41,8 +41,7 @@ interface Operation {
   parentEvent?: number;
   begin?(): void;
   end(): void;
-  /** Called when the node crashes between `begin` and `end`. */
-  crash?(): void;
+  crashMidway?(): void;
 }
 
 export interface SimDiskPlan {
@@ -51,7 +50,7 @@ export interface SimDiskPlan {
   readonly settings: SimSettings;
 }
 
-type DiskFaults = Readonly<Pick<SimDisk, 'trouble' | 'limited'>>;
+type DiskFaults = Readonly<Pick<SimDisk, 'trouble' | 'isOutOfDescriptors'>>;
 
 class SimFile {
   readonly #name: string;
@@ -61,6 +60,7 @@ class SimFile {
   readonly #settings: SimSettings;
   readonly #random: MomentRandom;
   readonly #faults: DiskFaults;
+  /** Undefined if the file does not exist. Appends go from `#unsynced` to `#committing` during a sync, and end here. */
   #durable: Uint8Array[] | undefined;
   /** Counts replacements of the whole file, so that a bit flip is not undone in newer content. */
   #generation = 0;
@@ -91,7 +91,7 @@ class SimFile {
   read(answer: DiskAnswer, range?: ByteRange): void {
     requireRange(range);
     const end = (): void => {
-      const error = this.#permanentError ?? this.#findInjectedError('read');
+      const error = this.#permanentError ?? this.#injectError('read');
       const appended = [...this.#committing, ...this.#unsynced];
       const hasNoContent = (this.#durable === undefined && appended.length === 0) || error !== undefined;
       const bytes = hasNoContent ? undefined : concatChunks([...(this.#durable ?? []), ...appended], range);
@@ -131,48 +131,40 @@ class SimFile {
         this.#unsynced = [];
       },
       end: () => {
-        const error = this.#committing.length === 0 ? this.#permanentError : this.#findChangeError('sync');
+        const error = this.#committing.length === 0 ? this.#permanentError : this.#attemptChange('sync');
         if (error === undefined) this.#makeDurable(this.#committing);
         this.#hasAppendDescriptor ||= error === undefined && this.#committing.length > 0;
         this.#note('sync', totalBytes(this.#committing), error);
         this.#committing = [];
         for (const done of answers) done(error);
       },
-      crash: () => {
-        if (this.#acceptsWrites) this.#makeDurable(this.#pickTornPrefix(this.#committing));
+      crashMidway: () => {
+        const torn = this.#pickTornPrefix(this.#committing);
+        if (torn !== undefined) this.#makeDurable([torn]);
       },
     });
   }
 
   replace(bytes: Uint8Array, answer: DiskAnswer): void {
-    const content = new Uint8Array(bytes);
-    const validate = (): Error | undefined => {
-      if (this.#unsynced.length === 0) return undefined;
-      return new Error(`replace of ${this.#name} with appends unsynced: sync first`);
-    };
-    this.#enqueueChange('replace', () => this.load(content), answer, validate);
+    this.#enqueueChange('replace', new Uint8Array(bytes), answer);
   }
 
   remove(answer: DiskAnswer): void {
-    const apply = (): void => this.load(undefined);
-    this.#enqueueChange('remove', apply, answer, () => {
-      this.#unsynced = [];
-      return undefined;
-    });
+    this.#enqueueChange('remove', undefined, answer);
   }
 
-  /** The node died. After a power failure, any part of the unsynced appends may be on the disk, torn. */
   crash(byPowerFailure: boolean): LostBytes | undefined {
     const appended = [...this.#committing, ...this.#unsynced];
     const syncedChunks = this.#durable?.length ?? 0;
     const generation = this.#generation;
     let zeros = 0;
     if (byPowerFailure && appended.length > 0) {
-      const torn = this.#acceptsWrites ? this.#pickTornPrefix(appended) : [];
-      for (const bytes of torn)
-        zeros = maybeZeroLastSector(bytes, totalBytes(this.#durable ?? []), this.#random.here());
-      this.#makeDurable(torn);
-    } else this.#current?.crash?.();
+      const torn = this.#pickTornPrefix(appended);
+      if (torn !== undefined) {
+        zeros = maybeZeroLastSector(torn, totalBytes(this.#durable ?? []), this.#random.here());
+        this.#makeDurable([torn]);
+      }
+    } else this.#current?.crashMidway?.();
     this.#current = undefined;
     this.#permanentError = undefined;
     this.#hasAppendDescriptor = false;
@@ -199,27 +191,26 @@ class SimFile {
     return withTear({ node: this.#node, file: this.#name, offset, length }, kept, zeros);
   }
 
-  #enqueueChange(
-    action: 'replace' | 'remove',
-    apply: () => void,
-    answer: DiskAnswer,
-    validate: () => Error | undefined,
-  ): void {
+  #enqueueChange(action: 'replace' | 'remove', content: Uint8Array | undefined, answer: DiskAnswer): void {
     let error: Error | undefined;
     this.#enqueue({
       duration: this.#settings.syncMs,
       begin: () => {
-        error = this.#permanentError ?? validate();
+        if (this.#permanentError !== undefined) error = this.#permanentError;
+        else if (action === 'remove') this.#unsynced = [];
+        else if (this.#unsynced.length > 0)
+          error = new Error(`replace of ${this.#name} with appends unsynced: sync first`);
       },
       end: () => {
-        error ??= this.#findChangeError(action);
-        if (error === undefined) apply();
+        error ??= this.#attemptChange(action);
+        if (error === undefined) this.load(content);
         this.#note(action, this.#durable === undefined ? undefined : totalBytes(this.#durable), error);
         answer(error);
       },
-      crash: () => {
-        const full = action === 'replace' && this.#faults.trouble.full === true;
-        if (error === undefined && !full && this.#random.here().chance(0.5)) apply();
+      crashMidway: () => {
+        // The change is atomic, so it has happened either wholly or not at all.
+        const lacksSpace = action === 'replace' && this.#faults.trouble.full === true;
+        if (error === undefined && !lacksSpace && this.#random.here().chance(0.5)) this.load(content);
       },
     });
   }
@@ -263,21 +254,18 @@ class SimFile {
     this.#note('damage', Math.min(size, changed.length));
   }
 
-  get #acceptsWrites(): boolean {
-    return this.#permanentError === undefined && this.#faults.trouble.full !== true;
-  }
-
-  #findChangeError(action: 'sync' | 'replace' | 'remove'): Error | undefined {
-    const failure = this.#permanentError === undefined ? this.#findInjectedError(action) : undefined;
+  /** Returns the error of this change, if it fails. The file then stays unusable. */
+  #attemptChange(action: 'sync' | 'replace' | 'remove'): Error | undefined {
+    const failure = this.#permanentError === undefined ? this.#injectError(action) : undefined;
     if (failure !== undefined) this.#permanentError = createUnusableFileError(this.#name, failure);
     return this.#permanentError;
   }
 
-  #findInjectedError(action: FileOperation): SystemError | undefined {
-    const { limited, trouble } = this.#faults;
+  #injectError(action: FileOperation): SystemError | undefined {
+    const { isOutOfDescriptors, trouble } = this.#faults;
     const { full = false, failing = 0, failingOn } = trouble;
     const needsDescriptor = action !== 'sync' || !this.#hasAppendDescriptor;
-    if (limited && needsDescriptor) return systemError('EMFILE', `open ${this.#name}`);
+    if (isOutOfDescriptors && needsDescriptor) return systemError('EMFILE', `open ${this.#name}`);
     const needsSpace = action === 'sync' || action === 'replace';
     if (full && needsSpace) return systemError('ENOSPC', `write ${this.#name}`);
     const step = failingOn ? listDiskOperations(action).find((name) => failingOn.includes(name)) : action;
@@ -301,17 +289,18 @@ class SimFile {
     if (chunks.length > 0) (this.#durable ??= []).push(...chunks);
   }
 
-  #pickTornPrefix(appended: readonly Uint8Array[]): Uint8Array[] {
+  /** The part of these appends that has reached the disk when the node dies, if any. */
+  #pickTornPrefix(appended: readonly Uint8Array[]): Uint8Array | undefined {
+    if (this.#permanentError !== undefined || this.#faults.trouble.full === true) return undefined;
     const written = concatChunks(appended);
     const length = this.#random.here().int(written.length + 1);
-    return length === 0 ? [] : [written.slice(0, length)];
+    return length === 0 ? undefined : written.slice(0, length);
   }
 }
 
 export class SimDisk {
   trouble: DiskTrouble = {};
-  /** Whether the node has no descriptor left for a file that is not open. */
-  limited = false;
+  isOutOfDescriptors = false;
   readonly #files = new Map<string, SimFile>();
   readonly #plan: SimDiskPlan;
   /** The generation of its file in which each bit was flipped. */
@@ -330,7 +319,7 @@ export class SimDisk {
   }
 
   /** The node died and loses everything that was not synced; after a power failure, a part of it may be left. */
-  crash(byPowerFailure = false): LostBytes[] {
+  crash({ byPowerFailure = false } = {}): LostBytes[] {
     return [...this.#files.values()].flatMap((file) => file.crash(byPowerFailure) ?? []);
   }
 
@@ -379,7 +368,6 @@ export class SimDisk {
   }
 }
 
-/** `kept` and `zeros` are present only if they are above 0. */
 export function withTear(lost: LostBytes, kept: number, zeros: number): LostBytes {
   return { ...lost, ...(kept > 0 && { kept }), ...(zeros > 0 && { zeros }) };
 }

@@ -48,7 +48,6 @@ export class EventLoop {
     return this.#paused;
   }
 
-  /** Runs the code at once, or queues it if the node is paused or slow. */
   take(cause: Cause, code: () => void): void {
     if (!this.#paused && this.#busyMs === 0 && this.#blockEnd === undefined) {
       this.#plan.run(code);
@@ -61,50 +60,50 @@ export class EventLoop {
   /** Pauses the node. An event that a slow node was working on starts again when it resumes. */
   pause(): void {
     this.#paused = true;
-    this.#requeueCurrent();
+    this.#requeueInProgress();
   }
 
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    this.#continue();
+    this.#processQueues();
   }
 
   slow(busyMs: number): void {
     this.#busyMs = busyMs;
-    this.#requeueCurrent();
-    if (!this.#paused) this.#continue();
+    this.#requeueInProgress();
+    if (!this.#paused) this.#processQueues();
   }
 
   /** The running event takes this much longer, so later events wait. */
   block(ms: number): void {
     const { world, subject } = this.#plan;
     const leftMs = ((this.#blockEnd?.time ?? world.now) - world.now) / NANOS_PER_MS;
-    this.#unblock();
+    this.#cancelBlock();
     const end = (): void => {
       this.#blockEnd = undefined;
-      if (!this.#paused) this.#continue();
+      if (!this.#paused) this.#processQueues();
     };
     this.#blockEnd = world.after(leftMs + ms, EVENT.thaw, end, subject);
   }
 
-  #unblock(): void {
+  #cancelBlock(): void {
     if (this.#blockEnd !== undefined) this.#plan.world.cancel(this.#blockEnd);
     this.#blockEnd = undefined;
   }
 
   /** Call when the node dies. Drops all queued events, and ends a pause. */
-  forget(): void {
+  reset(): void {
     this.#deaths++;
     this.pace.reset();
-    this.#unblock();
+    this.#cancelBlock();
     this.#paused = false;
-    this.#requeueCurrent();
+    this.#requeueInProgress();
     this.#queues.timer = [];
     this.#queues.io = [];
   }
 
-  #continue(): void {
+  #processQueues(): void {
     if (this.#busyMs > 0) this.#startNext();
     else this.#drainBacklog();
   }
@@ -139,7 +138,7 @@ export class EventLoop {
     this.#inProgress = { queued, end: world.after(this.#busyMs, EVENT.thaw, done, subject, TURN) };
   }
 
-  #requeueCurrent(): void {
+  #requeueInProgress(): void {
     if (this.#inProgress === undefined) return;
     const { queued, end } = this.#inProgress;
     this.#inProgress = undefined;

@@ -80,8 +80,8 @@ export class Incarnation {
   readonly #router: RequestRouter;
   readonly #clock: NodeClock;
   readonly #disk: NodeDisk;
-  readonly #points = new FailPoints((crash) => this.#dieAt(crash));
-  #receive: MessageHandler | undefined;
+  readonly #failPoints = new FailPoints((crash) => this.#dieAt(crash));
+  #messageHandler: MessageHandler | undefined;
   #program: NodeProgram | undefined;
   #running: RunningNode | undefined;
   #ended = false;
@@ -106,11 +106,10 @@ export class Incarnation {
       },
       clock: this.#clock,
       disk: this.#disk,
-      own: this.#createProbeHandlers(),
+      probeHandlers: this.#createProbeHandlers(),
     });
   }
 
-  /** Starts the program; resolves when it is up, and rejects with the error that it threw. */
   async start(instantiate: Instantiate): Promise<void> {
     const { moments } = this.#plan;
     // A needless await would change the order of events, and with it the run of every seed.
@@ -140,7 +139,7 @@ export class Incarnation {
   }
 
   arm(crash: ArmedCrash | undefined): void {
-    this.#points.arm(crash);
+    this.#failPoints.arm(crash);
   }
 
   end(): void {
@@ -150,17 +149,14 @@ export class Incarnation {
 
   deliver(from: NodeId, parcel: Parcel): void {
     if ('probe' in parcel) this.#heardProbes.remember(parcel.probe, from);
-    else if (supervisor === undefined) this.#receive?.(from, parcel.message, parcel.bytes);
-    else if (this.#receive !== undefined) {
+    else if (supervisor === undefined) this.#messageHandler?.(from, parcel.message, parcel.bytes);
+    else if (this.#messageHandler !== undefined) {
       const { message, bytes } = parcel;
-      this.#callProgram({ what: 'message', from, message }, this.#receive, from, message, bytes);
+      this.#callProgram({ what: 'message', from, message }, this.#messageHandler, from, message, bytes);
     }
   }
 
-  /**
-   * Calls the program, through the debugger if there is one. Hot paths check `supervisor` first, to save building
-   * `cause`.
-   */
+  /** Calls the program, through the debugger if any. Hot paths check `supervisor` first, to save building `cause`. */
   #callProgram<Given extends unknown[], T>(
     cause: TurnCause,
     code: (...given: Given) => T,
@@ -179,7 +175,7 @@ export class Incarnation {
       if (textBytesAtMost(body) > REQUEST_BYTES_MAX && textBytes(body) > REQUEST_BYTES_MAX)
         throw new Refused(413, `the body exceeds ${REQUEST_BYTES_MAX} bytes`);
       const answer =
-        supervisor === undefined || this.#router.isOwn(path)
+        supervisor === undefined || this.#router.isProbe(path)
           ? handler(body)
           : this.#callProgram({ what: 'request', path, body }, handler, body);
       return { kind: 'answer', body: encodeAnswer(path, handler, await answer, received) };
@@ -203,7 +199,7 @@ export class Incarnation {
   #createHost(): ProgramHost {
     const { id, world, random } = this.#plan;
     const perform = (cause: 'timer' | 'io', run: () => void): void =>
-      this.#plan.perform(cause, () => this.#fire(run));
+      this.#plan.perform(cause, () => this.#runTimer(run));
     return new ProgramHost({ id, world, wall: () => this.#plan.wall(), perform }, random.fork('host'));
   }
 
@@ -221,7 +217,7 @@ export class Incarnation {
       network: {
         send: (to, message, bytes) => this.#send(to, bytes === undefined ? { message } : { message, bytes }),
         receive: (handler) => {
-          this.#receive = handler;
+          this.#messageHandler = handler;
         },
       },
       disk: this.#disk,
@@ -230,7 +226,7 @@ export class Incarnation {
         functions: simulatedFunctions(functions, (cpuMs, then) => this.#spendCpu(cpuMs, then)),
       }),
       failPoint: (name) => {
-        if (this.#canAct()) this.#points.pass(name);
+        if (this.#canAct()) this.#failPoints.pass(name);
       },
     };
   }
@@ -238,15 +234,13 @@ export class Incarnation {
   /** The probe handlers that real nodes have too (harness/node/faults.ts). */
   #createProbeHandlers(): Readonly<Record<string, RequestHandler>> {
     return {
-      '_/points': () => this.#points.passes,
-      '_/descriptors': () => this.#probeDescriptors(),
+      '_/points': () => this.#failPoints.passes,
+      '_/descriptors': (): Json =>
+        this.#plan.disk.isOutOfDescriptors
+          ? { opened: false, error: 'EMFILE: too many open files' }
+          : { opened: true },
       '_/processor': ({ cpuMs = 100 }) => this.#probeCpu(Number(cpuMs)),
     };
-  }
-
-  #probeDescriptors(): Json {
-    const { disk } = this.#plan;
-    return disk.limited ? { opened: false, error: 'EMFILE: too many open files' } : { opened: true };
   }
 
   /** Calls `then` after the virtual time that `cpuMs` of computing takes at the node's share of a processor. */
@@ -280,7 +274,7 @@ export class Incarnation {
     let isActive = this.#canAct();
     if (!isActive) return () => undefined;
     const fire = (): void => {
-      if (isActive) this.#fire(run);
+      if (isActive) this.#runTimer(run);
     };
     const due = (): void => {
       if (!this.#ended) this.#plan.perform('timer', fire);
@@ -293,7 +287,7 @@ export class Incarnation {
     };
   }
 
-  #fire(run: () => void): void {
+  #runTimer(run: () => void): void {
     const { id, world } = this.#plan;
     if (world.observer !== undefined) world.note({ time: world.now, what: 'timer', node: id });
     if (supervisor === undefined) run();

@@ -48,7 +48,7 @@ interface Transit {
   /** The size on a real link. The exact size is costly, so this is an upper bound until `isMeasured` is true. */
   bytes: number;
   isMeasured: boolean;
-  /** The fields of the linked list. */
+  /** Only `TransitList` uses these three fields. */
   isListed: boolean;
   older: Transit | undefined;
   newer: Transit | undefined;
@@ -104,7 +104,6 @@ interface SimLink {
   busyUntilMs: number;
   readonly random: MomentRandom;
   sent: number;
-  /** Additional delays in milliseconds, by message number. */
   readonly delays: ReadonlyMap<number, number>;
   /** Oldest first; includes parcels that wait at a paused node. */
   readonly transits: TransitList;
@@ -152,7 +151,7 @@ export class SimNetwork {
   send(from: NodeId, to: NodeId, parcel: Parcel): void {
     const link = this.#requirePeerLink(from, to);
     const { loss, duplicates } = this.#settings;
-    const delayMs = 'message' in parcel ? (link.delays.get(link.sent++) ?? 0) : 0;
+    const delayMs = 'message' in parcel ? takeExtraDelayMs(link) : 0;
     const random = link.random.here();
     let lost = happens(loss, random);
     let isDuplicated = happens(duplicates, random);
@@ -161,7 +160,7 @@ export class SimNetwork {
     isDuplicated = happens(link.shape.duplicate ?? 0, random) || isDuplicated;
     const damaged = happens(link.shape.corrupt ?? 0, random);
     const transit = this.#createTransit(link, parcel, damaged);
-    const lossReason = this.#findLossReason(link) ?? (lost ? 'lost' : undefined);
+    const lossReason = this.#connectForSend(link) ?? (lost ? 'lost' : undefined);
     if (lossReason !== undefined) {
       this.#drop(link, transit, lossReason);
       return;
@@ -177,15 +176,13 @@ export class SimNetwork {
 
   route(name: Link): LinkRoute {
     const link = this.#find(name);
-    const travelMs = (bytes: number): number =>
-      this.#travelMs(link, bytes) + (link.delays.get(link.sent++) ?? 0);
     return {
       subject: link.subject,
       isCut: () => link.cut,
       shape: () => link.shape,
       // Without a share nothing is drawn, so the other draws stay as they are.
       happens: (share = 0) => share > 0 && link.random.here().chance(share),
-      travelMs,
+      travelMs: (bytes) => this.#pickTravelMs(link, bytes) + takeExtraDelayMs(link),
     };
   }
 
@@ -198,7 +195,6 @@ export class SimNetwork {
     };
   }
 
-  /** Cut links drop everything, including parcels on their way. */
   cut(links: readonly Link[]): void {
     for (const link of this.#findAll(links)) {
       link.cut = true;
@@ -218,10 +214,7 @@ export class SimNetwork {
     }
   }
 
-  /**
-   * Receivers forget connections. Parcels on their way are lost, as is everything that is sent until the sender
-   * notices.
-   */
+  /** Receivers silently drop their connections. Parcels in transit are lost, as are all until the sender notices. */
   forget(links: readonly Link[]): void {
     for (const link of this.#findAll(links)) {
       this.#lose(link, 'orphaned');
@@ -249,7 +242,7 @@ export class SimNetwork {
   }
 
   /** The node died: its connections broke, and parcels on their way to it are lost. */
-  breakOff(node: NodeId): void {
+  detach(node: NodeId): void {
     this.#up.delete(node);
     for (const link of this.#linksOfNode(node)) {
       const { closeMs = 0 } = link.shape;
@@ -287,12 +280,12 @@ export class SimNetwork {
   }
 
   #linksOfNode(node: NodeId): SimLink[] {
-    const all = [...this.#links.values()].flatMap((links) => [...links.values()]);
-    return all.filter(({ from, to }) => from === node || to === node);
+    const allLinks = [...this.#links.values()].flatMap((links) => [...links.values()]);
+    return allLinks.filter(({ from, to }) => from === node || to === node);
   }
 
-  /** Why a parcel that is sent on this link now is lost; undefined if it can arrive. */
-  #findLossReason(link: SimLink): LossReason | undefined {
+  /** Dials if the link has no open connection. Returns why a parcel that is sent now is lost, if it is. */
+  #connectForSend(link: SimLink): LossReason | undefined {
     const nowMs = this.#nowMs;
     const carries = link.connection.carries(nowMs, link.cut);
     if (link.cut) return 'cut';
@@ -339,12 +332,13 @@ export class SimNetwork {
     link.transits.add(transit);
     // As on real links (harness/node/network/peer-link.ts), the newest messages are kept, since they are most useful.
     if (link.transits.size > QUEUE_MAX.messages) this.#loseOldest(link, 'overflow');
+    // The sum consists of upper bounds. Only the exact sizes may cause a loss.
     if (link.transits.bytes > QUEUE_MAX.bytes) link.transits.measureAll();
     while (link.transits.bytes > QUEUE_MAX.bytes) this.#loseOldest(link, 'overflow');
     const arrive = (): void => {
       if (!transit.lost) this.#arrive(link, transit);
     };
-    const travelMs = this.#travelMs(link, transit.parcel) + delayMs;
+    const travelMs = this.#pickTravelMs(link, transit.parcel) + delayMs;
     this.#world.after(travelMs, EVENT.message, arrive, link.subject, transit.parcel);
   }
 
@@ -383,7 +377,7 @@ export class SimNetwork {
     link.connection.break(this.#nowMs, true);
   }
 
-  #travelMs(link: SimLink, load: Parcel | number): number {
+  #pickTravelMs(link: SimLink, load: Parcel | number): number {
     const { delayMs = 0, jitterMs = 0, rate, reorder } = link.shape;
     const random = link.random.here();
     const latency = drawMs(this.#settings.latencyMs, random);
@@ -432,6 +426,11 @@ export class SimNetwork {
     if (link !== undefined) return link;
     throw new HarnessError(`No link ${from}>${to} in this cluster of ${[...this.#links.keys()].join(', ')}`);
   }
+}
+
+/** Counts a message on the link, and returns the delay that the setting `delays` has for its number. */
+function takeExtraDelayMs(link: SimLink): number {
+  return link.delays.get(link.sent++) ?? 0;
 }
 
 function copyParcel(parcel: Parcel): Parcel {

@@ -67,7 +67,6 @@ export class SimNode implements Receiver, EventOwner {
   #busyMs = 0;
   #processorShare = 1;
   #reportedStatus: NodeStatus | undefined;
-  /** Called if the node dies while it is starting. */
   #onStartFailure: ((reason: string) => void) | undefined;
 
   constructor(plan: SimNodePlan) {
@@ -108,6 +107,7 @@ export class SimNode implements Receiver, EventOwner {
   /** The program's status; undefined unless it has started. Call it between events. */
   status(): NodeStatus | undefined {
     let status: NodeStatus | undefined;
+    // An error in `status` crashes the node. `beginEvent` then makes the harness the owner again.
     runFor(this, () => (status = this.#incarnation?.status));
     beginEvent();
     return status;
@@ -178,14 +178,13 @@ export class SimNode implements Receiver, EventOwner {
   #boot(incarnation: Incarnation, instantiate: Instantiate, onStarted: () => void): void {
     const isAlive = (): boolean => this.#incarnation === incarnation;
     if (!isAlive()) return;
+    const onReady = (): void => {
+      if (isAlive()) onStarted();
+    };
     const onFailed = (error: unknown): void => {
       if (isAlive()) this.crash(error);
     };
-    this.perform('io', () => {
-      incarnation.start(instantiate).then(() => {
-        if (isAlive()) onStarted();
-      }, onFailed);
-    });
+    this.perform('io', () => void incarnation.start(instantiate).then(onReady, onFailed));
   }
 
   /** Ends the current incarnation, if any. Unsynced appends are lost, but a sync under way may leave a part. */
@@ -224,13 +223,14 @@ export class SimNode implements Receiver, EventOwner {
     this.#incarnation.end();
     this.#incarnation = undefined;
     this.ambushes.end();
-    this.#loop.forget();
+    this.#loop.reset();
     const unsynced = this.disk.describeUnsynced();
-    const lost = this.disk.crash(cause === 'power');
+    const lost = this.disk.crash({ byPowerFailure: cause === 'power' });
     const lostWrites = lost.flatMap(({ file }) => unsynced.get(file) ?? []);
     this.#noteChange('down', reason, lostWrites.length === 0 ? undefined : lostWrites);
+    // `lostBytes` records only the damage of injected faults.
     if (cause !== 'error') this.#plan.world.lostBytes.push(...lost);
-    this.#plan.network.breakOff(this.id);
+    this.#plan.network.detach(this.id);
     this.#requests.breakConnections();
     this.#onStartFailure?.(reason);
     this.#onStartFailure = undefined;
@@ -280,18 +280,17 @@ export class SimNode implements Receiver, EventOwner {
     this.#updateEventCost();
   }
 
-  /** With a smaller share of a processor, everything that takes processor time takes longer. */
+  /** An event takes `EVENT_CPU_MS / share`, of which only the excess over a full processor counts as a delay. */
   #updateEventCost(): void {
     this.#loop.slow(this.#busyMs + EVENT_CPU_MS * (1 / this.#processorShare - 1));
   }
 
   limitDescriptors(limited: boolean): void {
     this.#noteChange('descriptors', limited ? 'none left' : 'enough');
-    this.disk.limited = limited;
+    this.disk.isOutOfDescriptors = limited;
     this.#plan.network.limit(this.id, limited);
   }
 
-  /** Schedules the program's code on the node's event loop. Does nothing if the node is down. */
   perform(cause: Cause, run: () => void): void {
     if (this.#incarnation !== undefined) this.#loop.take(cause, run);
   }
@@ -299,11 +298,11 @@ export class SimNode implements Receiver, EventOwner {
   #runEvent(code: () => void): void {
     const { world } = this.#plan;
     if (world.observer !== undefined) world.whenSettled(this.#observeState);
-    if (this.#enforceRateLimit() === undefined) runFor(this, code);
+    if (this.#crashIfOverRateLimit() === undefined) runFor(this, code);
   }
 
-  /** Counts an action. If the node exceeds the rate limit (guard/pace.ts), crashes it and returns the error. */
-  #enforceRateLimit(): Error | undefined {
+  /** Counts an action against the limit of guard/pace.ts. Returns the error if the node has crashed. */
+  #crashIfOverRateLimit(): Error | undefined {
     const exceeded = this.#loop.pace.exceeds(this.now);
     if (exceeded === undefined) return undefined;
     const error = new Error(`run-away: more than ${exceeded}; a node like this is never done`);
@@ -312,7 +311,7 @@ export class SimNode implements Receiver, EventOwner {
   }
 
   #send(to: NodeId, parcel: Parcel): void {
-    const error = this.#enforceRateLimit();
+    const error = this.#crashIfOverRateLimit();
     // Throwing breaks out of the program's send loop.
     if (error !== undefined) throw error;
     this.#plan.network.send(this.id, to, parcel);

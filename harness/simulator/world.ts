@@ -46,9 +46,7 @@ const BATCH = drain === undefined ? { callbacks: 256, events: 1 } : { callbacks:
 
 /** A callback ends early after this much real time, so that real timers and signals get their turn. */
 const CALLBACK_MS = 25;
-/**
- * Every nth event is counted for `load`, and checks the real clock. A prime avoids resonance with periodic programs.
- */
+/** Every nth event is counted for `load`, and checks the real clock. A prime does not align with periodic programs. */
 const SAMPLE_EVENTS = 13;
 /** Captured before the simulator replaces `performance.now`. */
 const readRealMs = performance.now.bind(performance);
@@ -127,7 +125,7 @@ export class World {
   #breakAtEvent = Infinity;
   #onBreak: (() => void) | undefined;
   #isFrozen = false;
-  readonly #samples = new Map<Subject, number>();
+  readonly #loadSamples = new Map<Subject, number>();
 
   observer: SimObserver | undefined;
 
@@ -173,7 +171,7 @@ export class World {
 
   /** The nodes and links with the share of the events that each has had, the busiest first. */
   get load(): { readonly name: string; readonly share: number }[] {
-    return [...this.#samples]
+    return [...this.#loadSamples]
       .map(([{ name }, count]) => ({ name, share: Math.min(1, (count * SAMPLE_EVENTS) / this.#events) }))
       .sort((a, b) => b.share - a.share);
   }
@@ -256,8 +254,8 @@ export class World {
   after(ms: number, kind: number, run: () => void, subject: Subject = HARNESS, content?: unknown): SimEvent {
     if (!(ms >= 0)) throw new RangeError(`cannot schedule an event in ${ms} ms: the delay must be 0 or more`);
     // Rounded up, so that no timer fires early, and a positive delay always advances time.
-    const wait = Math.max(ms > 0 ? 1 : 0, Math.ceil(ms * NANOS_PER_MS - ROUNDING_NS));
-    const time = this.#now + wait;
+    const waitNs = Math.max(ms > 0 ? 1 : 0, Math.ceil(ms * NANOS_PER_MS - ROUNDING_NS));
+    const time = this.#now + waitNs;
     const tie = mixBits(mixBits(this.#tieKey ^ time) + subject.bits + kind);
     const parent = this.#events;
     const event = { time, tie, sequence: this.#sequence++, parent, kind, subject, content, run, place: -1 };
@@ -320,8 +318,8 @@ export class World {
   }
 
   #until<T>(work: Promise<T>): Promise<T> {
-    const settled = (): number => this.#waitingCallers--;
-    work.then(settled, settled);
+    const stopWaiting = (): number => this.#waitingCallers--;
+    work.then(stopWaiting, stopWaiting);
     this.#waitingCallers++;
     this.#startRunning();
     return work;
@@ -395,7 +393,7 @@ export class World {
     this.#now = event.time;
     this.#events++;
     if (this.#events % SAMPLE_EVENTS === 0)
-      this.#samples.set(event.subject, (this.#samples.get(event.subject) ?? 0) + 1);
+      this.#loadSamples.set(event.subject, (this.#loadSamples.get(event.subject) ?? 0) + 1);
     this.#checksum.fold(event.time);
     this.#checksum.fold(event.kind);
     this.#checksum.fold(event.subject.bits);

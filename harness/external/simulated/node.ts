@@ -88,7 +88,7 @@ export class SimulatedNode implements GroupMember {
     const { disk } = this.instance;
     const wasUp = this.state() !== 'down';
     const hadFiles = disk.contents.files.size > 0;
-    this.#simulation.tcp.vanish(this.id);
+    this.#simulation.tcp.cutPower(this.id);
     this.program.kill();
     const changes = disk.cutPower();
     const lost = [...new Set(changes.map(({ words }) => words))];

@@ -38,11 +38,11 @@ export const FRAME_BYTES_MAX = LIMITS.message.most;
 
 export const REQUEST_BYTES_MAX = LIMITS.request.most;
 
-const NOTHING = Buffer.alloc(0);
-
+const NO_FRAMES = Buffer.alloc(0);
+const LENGTH_FIELD_BYTES = 4;
 const OFFSET = { checksum: 4, kind: 8, body: 9 } as const;
 /** Minimum length of a frame: checksum, kind, and one character of JSON. */
-const FRAME_BYTES_MIN = OFFSET.body - OFFSET.checksum + 1;
+const FRAME_BYTES_MIN = OFFSET.body - LENGTH_FIELD_BYTES + 1;
 
 export class DamagedFrame extends Error {
   override readonly name = 'DamagedFrame';
@@ -55,10 +55,13 @@ export function encodeFrame(kind: number, body: Json, bytes?: Uint8Array): Buffe
   const size = frameSize(textEnd - OFFSET.body, bytes);
   requireFitting(size);
   const frame = Buffer.allocUnsafe(size);
-  frame.writeUInt32BE(size - OFFSET.checksum, 0);
+  frame.writeUInt32BE(size - LENGTH_FIELD_BYTES, 0);
   frame.writeUInt8(kind, OFFSET.kind);
   frame.write(text, OFFSET.body, 'utf8');
-  if (bytes !== undefined) frame.set(bytes, frame.writeUInt8(0, textEnd));
+  if (bytes !== undefined) {
+    frame.writeUInt8(0, textEnd);
+    frame.set(bytes, textEnd + 1);
+  }
   frame.writeUInt32BE(crc32(frame.subarray(OFFSET.kind)), OFFSET.checksum);
   return frame;
 }
@@ -68,7 +71,7 @@ export function frameSize(textBytes: number, bytes?: Uint8Array): number {
 }
 
 export function requireFitting(size: number): void {
-  const length = size - OFFSET.checksum;
+  const length = size - LENGTH_FIELD_BYTES;
   if (length > FRAME_BYTES_MAX)
     throw new RangeError(`a message of ${length} bytes exceeds ${FRAME_BYTES_MAX}`);
 }
@@ -83,11 +86,12 @@ export function decodeFrame(frame: Buffer): Frame {
   if (crc32(checked) !== frame.readUInt32BE(OFFSET.checksum))
     throw new DamagedFrame(`a frame of ${frame.length} bytes is not what was sent: its checksum is wrong`);
   const kind = kindOf(frame);
-  const zero = frame.indexOf(0, OFFSET.body);
-  const body = JSON.parse(frame.toString('utf8', OFFSET.body, zero < 0 ? frame.length : zero)) as Json;
-  if (zero < 0) return { kind, body };
+  const separator = frame.indexOf(0, OFFSET.body);
+  const textEnd = separator < 0 ? frame.length : separator;
+  const body = JSON.parse(frame.toString('utf8', OFFSET.body, textEnd)) as Json;
+  if (separator < 0) return { kind, body };
   // A plain Uint8Array, as simulated nodes get. A Buffer's `slice` does not copy, and a view exposes the whole frame.
-  return { kind, body, bytes: new Uint8Array(frame.subarray(zero + 1)) };
+  return { kind, body, bytes: new Uint8Array(frame.subarray(separator + 1)) };
 }
 
 /** A copy of a complete frame with one bit of the body flipped. `place`, in [0, 1), selects the bit. */
@@ -105,13 +109,13 @@ export class FrameSplitter {
   isOpaque = false;
   #chunks: Buffer[] = [];
   #buffered = 0;
-  #neededBytes: number = OFFSET.checksum;
+  #neededBytes = LENGTH_FIELD_BYTES;
 
   /** Returns the frames that this piece completes, in one buffer (see `framesIn`). Throws for an invalid length. */
   push(chunk: Buffer): Buffer {
     this.#chunks.push(chunk);
     this.#buffered += chunk.length;
-    if (this.#buffered < this.#neededBytes) return NOTHING;
+    if (this.#buffered < this.#neededBytes) return NO_FRAMES;
     // Joins the pieces only when a frame is complete, so that a long frame in many pieces is copied once.
     const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
     let end = 0;
@@ -138,7 +142,7 @@ export class FrameSplitter {
     const rest = Buffer.concat(this.#chunks);
     this.#chunks = [];
     this.#buffered = 0;
-    this.#neededBytes = OFFSET.checksum;
+    this.#neededBytes = LENGTH_FIELD_BYTES;
     return rest;
   }
 }
@@ -155,9 +159,9 @@ export function framesIn(bytes: Buffer): Buffer[] {
 
 /** Length of the frame at this offset, or of its length field while that is incomplete. */
 function measureFrame(bytes: Buffer, at: number): number {
-  if (bytes.length < at + OFFSET.checksum) return OFFSET.checksum;
+  if (bytes.length < at + LENGTH_FIELD_BYTES) return LENGTH_FIELD_BYTES;
   const length = bytes.readUInt32BE(at);
   if (length < FRAME_BYTES_MIN || length > FRAME_BYTES_MAX)
     throw new Error(`a frame claims ${length} bytes, which is not a valid length`);
-  return OFFSET.checksum + length;
+  return LENGTH_FIELD_BYTES + length;
 }

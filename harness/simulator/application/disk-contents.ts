@@ -90,6 +90,7 @@ function listFiles(directory: Inode, prefix: string): [string, Inode][] {
 function copyTree(inode: Inode): Inode {
   const copy = new Inode(inode.number, inode.mode, inode.times.modify);
   copy.target = inode.target;
+  copy.device = inode.device;
   if (inode.type === S_IFDIR)
     for (const [name, child] of inode.list()) copy.entries.set(name, copyTree(child));
   if (inode.type !== S_IFREG) return copy;

@@ -46,11 +46,11 @@ export class Simulation {
   readonly links: Parts['links'] = {
     cut: (links) => {
       this.#network.cut(links);
-      return asPromise(() => this.tcp.watch());
+      return asPromise(() => this.tcp.reactToFault());
     },
     shape: (links, shape) => {
       this.#network.shape(links, shape);
-      return asPromise(() => this.tcp.watch());
+      return asPromise(() => this.tcp.reactToFault());
     },
     heal: (links) => {
       this.#network.heal(links);
@@ -62,7 +62,7 @@ export class Simulation {
     },
     forget: (links) => {
       this.#network.forget(links);
-      return asPromise(() => this.tcp.forget(links));
+      return asPromise(() => this.tcp.dropAtReceivers(links));
     },
   };
 
@@ -105,26 +105,28 @@ export class Simulation {
     return this.time.until(Promise.race([done, this.#stopped]));
   }
 
-  /**
-   * Runs code of the harness within the current event, so that a line of output, for example, does not change the run.
-   */
+  /** Runs code of the harness within the current event. A new event, such as for a log line, would change the run. */
   tellHarness(run: () => void): void {
     runForNobody(() => runOnHost(this.harness, run));
   }
 
   /** Responds to a probe of links (cluster/probe.ts) in the node's place. Pings share the links with TCP and UDP. */
   probe(node: NodeId, name: string, body: JsonObject): JsonObject {
-    if (name === 'connections') return this.#network.connections(node);
     const { to, nonce, times = 1 } = body as { to: NodeId; nonce: string; times?: number };
-    if (name === 'heard')
-      return tallyProbes(numberNonces(nonce, times).map((sent) => this.#heard.find(sent)));
-    if (name === 'hang-up') {
-      this.tcp.hangUp({ from: node, to });
-      return { closed: this.#network.hangUp(node, to) };
+    switch (name) {
+      case 'connections':
+        return this.#network.connections(node);
+      case 'heard':
+        return tallyProbes(numberNonces(nonce, times).map((sent) => this.#heard.find(sent)));
+      case 'hang-up':
+        this.tcp.closeDialled({ from: node, to });
+        return { closed: this.#network.hangUp(node, to) };
+      case 'ping':
+        for (const probe of numberNonces(nonce, times)) this.#network.send(node, to, { probe });
+        return { sent: true };
+      default:
+        throw new Error(`a simulated application has no probe "${name}"`);
     }
-    if (name !== 'ping') throw new Error(`a simulated application has no probe "${name}"`);
-    for (const probe of numberNonces(nonce, times)) this.#network.send(node, to, { probe });
-    return { sent: true };
   }
 
   /** Resolves when no event runs any more. Call it from outside. */

@@ -3,10 +3,9 @@
  * it heals, a lost segment is retransmitted, and nothing is duplicated or reordered. Only a kernel that still has the
  * connection retransmits, so a reset, a timeout or a power failure discards what is held back.
  *
- * Each packet gets one delivery event. If the packet cannot pass then, the event is *stalled*, and `retransmit`
- * schedules it again. ACKs and needless retransmissions are not events: an end only remembers which response it awaits,
- * and `repeat` works out what a retransmission would bring whenever a fault begins or ends. An end has *vanished* if
- * its kernel has forgotten the connection.
+ * Each packet gets one delivery event. If the packet cannot pass then, the event is *stalled* until `resumeStalled`.
+ * ACKs and needless retransmissions are not events: an end only remembers which response it awaits, and `retryAwaited`
+ * works out what a retransmission would bring whenever a fault begins or ends.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Endpoint } from '../builtins/network/endpoint.ts';
@@ -72,10 +71,8 @@ export class TcpEnd implements SocketEnd {
   readonly local: Endpoint;
   readonly #world: World;
   readonly #direction: Direction;
-  /**
-   * The packets in transit to the peer. Every delivery event takes the oldest, whichever packet it was scheduled for.
-   */
-  readonly #packets: Packet[] = [];
+  /** In transit to the peer. Every delivery event takes the oldest, whichever packet it was scheduled for. */
+  #packets: Packet[] = [];
   #bytesInTransit = 0;
   #stalledEvents = 0;
   #lastDueNs = 0;
@@ -83,9 +80,10 @@ export class TcpEnd implements SocketEnd {
   #isOldestDelayed = false;
   #isReading = true;
   #isClosed = false;
-  #hasVanished = false;
+  /** Whether the kernel has dropped the connection. It then responds to the peer only with RST. */
+  #isDropped = false;
   #keepAlive: KeepAlive | undefined;
-  /** What must still come back: the reply to a SYN, an ACK that a fault has stopped, or the RST of `breakOff`. */
+  /** What must still come back: the reply to a SYN, an ACK that a fault has stopped, or the RST of `resetBothEnds`. */
   #awaited: 'handshake' | 'ack' | 'reset' | undefined;
   /** Present while the oldest packet or the awaited response does not get through. */
   #timeout: SimEvent | undefined;
@@ -124,22 +122,24 @@ export class TcpEnd implements SocketEnd {
   }
 
   send(segment: Segment): void {
-    if (this.#hasVanished) return;
+    if (this.#isDropped) return;
     this.#transmit(segment);
-    if (segment === 'reset') this.#abandon();
+    if (segment === 'reset') this.#dropConnection();
   }
 
   #transmit(segment: Segment): void {
     if (this.#sending === 'reset' || (this.#sending === 'ended' && segment !== 'reset')) return;
     const label = this.tap?.sent(segment);
-    if (typeof segment === 'string') {
-      if (segment !== 'open') this.#sending = segment === 'end' ? 'ended' : 'reset';
-      else if (this.hasDialled) this.#expect('handshake');
-      this.#enqueue(segment, label);
-      return;
-    }
-    this.#bytesInTransit += segment.length;
-    const pieces = this.#pieces?.split(segment) ?? [segment];
+    if (segment === 'end') this.#sending = 'ended';
+    else if (segment === 'reset' || segment === 'refused') this.#sending = 'reset';
+    else if (segment === 'open' && this.hasDialled) this.#expect('handshake');
+    if (typeof segment === 'string') this.#enqueue(segment, label);
+    else this.#enqueueData(segment, label);
+  }
+
+  #enqueueData(data: Buffer, label: PacketLabel | undefined): void {
+    this.#bytesInTransit += data.length;
+    const pieces = this.#pieces?.split(data) ?? [data];
     const first = pieces[0];
     const last = this.#packets.at(-1);
     // The writes of one event travel together, as they mostly do between real programs.
@@ -157,7 +157,7 @@ export class TcpEnd implements SocketEnd {
 
   setReading(isReading: boolean): void {
     this.#isReading = isReading;
-    if (isReading) this.peer.retransmit();
+    if (isReading) this.peer.resumeStalled();
   }
 
   close(): void {
@@ -165,22 +165,21 @@ export class TcpEnd implements SocketEnd {
     this.#awaited = undefined;
     this.drained = undefined;
     this.tap?.closed();
-    if (this.#timeout !== undefined && !this.#hasVanished) {
+    // If the peer is out of reach, a dial ends at once, and other segments get the shorter timeout of a closed socket.
+    if (this.#timeout !== undefined && !this.#isDropped) {
       this.#cancelTimeout();
-      if (this.#isDialling) this.#abandon();
+      if (this.#isDialling) this.#dropConnection();
       else this.#startTimeout();
     }
     this.send('end');
     this.setReading(true);
-    this.#forgetIfDone();
+    this.#unregisterIfDone();
   }
 
-  /** Forgets the connection. The peer gets an RST in response to what it sends next, be it only a keep-alive. */
-  vanish(): void {
-    this.#abandon();
-    if (this.#isClosed) return;
-    this.#hasVanished = true;
-    this.close();
+  /** Closes without a FIN. The peer gets an RST in response to what it sends next, even to a keep-alive. */
+  closeSilently(): void {
+    this.#dropConnection();
+    if (!this.#isClosed) this.close();
   }
 
   setKeepAlive(options: KeepAliveOptions | undefined): void {
@@ -193,54 +192,61 @@ export class TcpEnd implements SocketEnd {
         timeOut: () => this.#timeOut(),
       });
     this.#keepAlive = keepAlive;
-    this.watch();
+    this.reactToFault();
   }
 
-  /** Call when a fault has changed either direction. */
-  watch(): void {
-    if (this.peer.#hasVanished || this.#isBlocked || this.peer.#isBlocked) this.#keepAlive?.watch();
-    this.repeat();
+  /** Call when a fault has changed either direction. Keep-alive probes are simulated only while they can fail. */
+  reactToFault(): void {
+    if (this.peer.#isDropped || this.#isBlocked || this.peer.#isBlocked) this.#keepAlive?.watch();
+    this.retryAwaited();
   }
 
   /** Linux repeats a segment until it has a response or gives up. A kernel without the connection responds with RST. */
-  repeat(): void {
+  retryAwaited(): void {
     const { peer } = this;
     if (this.#awaited === undefined) return;
     if (this.#isBlocked || peer.#isBlocked) {
       // A packet that has yet to arrive starts the timeout by itself.
       if (this.#packets.length === 0) this.#startTimeout();
-    } else if (this.#awaited === 'handshake') this.#repeatSyn();
+    } else if (this.#awaited === 'handshake') this.#retrySyn();
     else {
-      if (peer.#hasVanished) peer.#transmit('reset');
+      if (peer.#isDropped) peer.#transmit('reset');
       if (this.#awaited === 'ack') this.#stopAwaiting();
     }
   }
 
-  #repeatSyn(): void {
+  #retrySyn(): void {
     if (this.#isDialling) {
-      if (!this.#isOldestDelayed) this.retransmit();
+      if (!this.#isOldestDelayed) this.resumeStalled();
       return;
     }
-    // The SYN has arrived, but the peer has vanished together with its reply.
-    const isReplyLost = this.peer.#hasVanished && this.peer.#packets.length === 0;
+    // The SYN has arrived, but the peer has dropped the connection together with its reply.
+    const isReplyLost = this.peer.#isDropped && this.peer.#packets.length === 0;
     if (isReplyLost) this.#enqueue('open', undefined);
   }
 
-  /** Ends the connection against its owner's will, who sees a reset. The peer gets a FIN, or with `vanish` nothing. */
-  abort(how: 'close' | 'vanish'): void {
+  /** Ends the connection from outside the program, which sees a reset. */
+  abort({ sendsFin }: { readonly sendsFin: boolean }): void {
     this.#after(LOCAL_MS, () => {
       if (this.#isClosed) return;
-      this[how]();
+      if (sendsFin) this.close();
+      else this.closeSilently();
       this.#deliver('reset');
     });
   }
 
-  retransmit(): void {
+  resumeStalled(): void {
     for (; this.#stalledEvents > 0; this.#stalledEvents--) this.#schedule(LOCAL_MS);
   }
 
-  /** Loses what is on its way, and sends RST. */
-  breakOff(): void {
+  /** Resets the connection at both ends. What is in transit is lost. */
+  resetBothEnds(): void {
+    this.#sendResetInstead();
+    this.peer.#sendResetInstead();
+  }
+
+  /** The packets in transit become RSTs, because their delivery events are scheduled already. */
+  #sendResetInstead(): void {
     for (const packet of this.#packets)
       Object.assign(packet, { segment: 'reset', fate: 'intact', joinDelayMs: 0 });
     this.#bytesInTransit = 0;
@@ -262,7 +268,7 @@ export class TcpEnd implements SocketEnd {
     if (this.#packets.length > 0 || this.#awaited !== undefined) return 'busy';
     for (const direction of [this.#direction, this.peer.#direction])
       if (direction.isCut() || direction.happens(direction.shape().loss)) return 'silent';
-    if (this.peer.#hasVanished) this.peer.#transmit('reset');
+    if (this.peer.#isDropped) this.peer.#transmit('reset');
     return 'done';
   }
 
@@ -283,37 +289,37 @@ export class TcpEnd implements SocketEnd {
   }
 
   #timeOut(): void {
-    const hasOwner = !this.#isClosed;
+    const wasOpen = !this.#isClosed;
     this.hasTimedOut = true;
-    this.vanish();
-    if (hasOwner) this.#deliver('reset');
+    this.closeSilently();
+    if (wasOpen) this.#deliver('reset');
   }
 
-  /** The kernel drops the connection. Packets that have left the machine still arrive, unless they meet an obstacle. */
-  #abandon(): void {
-    if (this.#hasVanished) return;
-    this.#hasVanished = true;
+  /** Packets that have left the machine still arrive, unless they meet an obstacle. */
+  #dropConnection(): void {
+    if (this.#isDropped) return;
+    this.#isDropped = true;
     this.#sending = 'ended';
     for (const packet of this.#packets) packet.isAbandoned = true;
     // On a link with a limited rate, packets wait in their sender's queue.
-    if (this.#stalledEvents > 0 || this.#direction.shape().rate !== undefined) this.#dropAbandoned();
-    this.peer.watch();
+    if (this.#stalledEvents > 0 || this.#direction.shape().rate !== undefined) this.#discardAbandoned();
+    this.peer.reactToFault();
   }
 
-  #dropAbandoned(): void {
+  #discardAbandoned(): void {
     const isCut = this.#direction.isCut();
-    if (this.#isDialling) this.peer.vanish();
+    if (this.#isDialling) this.peer.closeSilently();
     // An RST needs no connection, so it survives if nothing is in its way.
     const isKept = ({ isAbandoned, segment, fate, joinDelayMs }: Packet): boolean =>
       !isAbandoned || (segment === 'reset' && fate === 'intact' && joinDelayMs === 0 && !isCut);
-    this.#packets.push(...this.#packets.splice(0).filter(isKept));
+    this.#packets = this.#packets.filter(isKept);
     for (const packet of this.#packets) packet.isAbandoned = false;
     this.#bytesInTransit = 0;
     this.#stalledEvents = this.#packets.length;
     this.#cancelTimeout();
-    this.retransmit();
-    this.#forgetIfDone();
-    this.peer.repeat();
+    this.resumeStalled();
+    this.#unregisterIfDone();
+    this.peer.retryAwaited();
   }
 
   #enqueue(segment: Segment, label: PacketLabel | undefined, mayJoin = false): void {
@@ -336,6 +342,7 @@ export class TcpEnd implements SocketEnd {
   #schedule(ms: number, packet?: Packet): void {
     const { now } = this.#world;
     const { kind, subject } = this.#direction;
+    // Each delivery comes at least a nanosecond after the one before, which keeps the packets in order.
     this.#lastDueNs = Math.max(this.#lastDueNs + 1, now + Math.ceil(ms * NANOS_PER_MS));
     this.#world.after((this.#lastDueNs - now) / NANOS_PER_MS, kind, this.#arrive, subject, packet);
   }
@@ -343,7 +350,7 @@ export class TcpEnd implements SocketEnd {
   readonly #arrive = (): void => {
     // The packet of this event may have been dropped.
     if (this.#packets.length === 0) return;
-    if (this.#awaited === 'handshake' && this.peer.#hasVanished) {
+    if (this.#awaited === 'handshake' && this.peer.#isDropped) {
       this.renewPeer?.();
       this.tap?.sent('open');
     }
@@ -353,7 +360,7 @@ export class TcpEnd implements SocketEnd {
     const hasRoom = peer.#isReading || oldest === 'reset';
     const isStalled = this.#isOldestDelayed || isCut || !hasRoom;
     if (isAbandoned && (isStalled || fate === 'lost')) {
-      this.#dropAbandoned();
+      this.#discardAbandoned();
       return;
     }
     if (isCut || fate === 'lost') this.#startTimeout();
@@ -362,8 +369,7 @@ export class TcpEnd implements SocketEnd {
       return;
     }
     if (fate === 'damaged') {
-      this.breakOff();
-      peer.breakOff();
+      this.resetBothEnds();
     } else if (fate === 'lost' || joinDelayMs > 0) {
       this.#stalledEvents++;
       this.#isOldestDelayed = true;
@@ -387,16 +393,16 @@ export class TcpEnd implements SocketEnd {
     peer.#keepAlive?.hear();
     if (this.#keepAlive !== undefined && !peer.#direction.isCut()) this.#keepAlive.hear();
     if (!this.isFull) this.drained?.();
-    this.#forgetIfDone();
+    this.#unregisterIfDone();
     // An RST must get past bytes that the peer does not read, or a peer that only writes would wait for ever.
-    if (this.#sending === 'reset') this.retransmit();
+    if (this.#sending === 'reset') this.resumeStalled();
     if (!peer.#isClosed) peer.#deliver(segment);
-    else if (typeof segment !== 'string' || (peer.#hasVanished && segment !== 'reset')) {
-      // A closed socket responds to data with an RST. A vanished one responds to anything but an RST.
-      peer.#abandon();
+    else if (typeof segment !== 'string' || (peer.#isDropped && segment !== 'reset')) {
+      // A closed socket responds to data with an RST. A dropped one responds to anything but an RST.
+      peer.#dropConnection();
       peer.#transmit('reset');
     }
-    this.repeat();
+    this.retryAwaited();
   }
 
   /** A retransmission that gets through also repairs the later losses, as with selective ACKs. */
@@ -407,32 +413,34 @@ export class TcpEnd implements SocketEnd {
         return;
       }
       for (const packet of this.#packets) if (packet.fate === 'lost') packet.fate = 'intact';
-      this.#stopWaiting();
+      this.#releaseOldest();
     });
   }
 
   /** Appends to the oldest packet the packets that have arrived while it waited. The last of them may be split. */
   #join(): void {
     const [oldest] = this.#packets;
-    while (this.#stalledEvents > 1 && this.#packets.length > 1 && typeof oldest.segment !== 'string') {
+    // Each packet that has arrived has one stalled event, and so has the oldest.
+    while (this.#stalledEvents > 1 && this.#packets.length > 1) {
       const next = this.#packets[1];
       const { segment, fate } = next;
-      if (typeof segment === 'string' || fate !== 'intact') break;
-      if (oldest.segment.length + segment.length > SEGMENT_BYTES) break;
-      const count = this.#stalledEvents === 2 ? this.#pieces?.pickJoinedBytes(segment.length) : undefined;
+      if (typeof segment === 'string' || fate !== 'intact' || !hasRoomFor(oldest.segment, segment)) break;
+      const isLastArrived = this.#stalledEvents === 2;
+      const count =
+        isLastArrived && this.#pieces ? this.#pieces.pickJoinedBytes(segment.length) : segment.length;
       oldest.segment = Buffer.concat([oldest.segment, segment.subarray(0, count)]);
-      next.segment = segment.subarray(count ?? segment.length);
+      next.segment = segment.subarray(count);
       if (next.segment.length > 0) break;
       this.#packets.splice(1, 1);
       this.#stalledEvents--;
     }
     if (this.#packets.length > 0) Object.assign(oldest, { fate: 'intact', joinDelayMs: 0 });
-    this.#stopWaiting();
+    this.#releaseOldest();
   }
 
-  #stopWaiting(): void {
+  #releaseOldest(): void {
     this.#isOldestDelayed = false;
-    this.retransmit();
+    this.resumeStalled();
   }
 
   #deliver(segment: Segment): void {
@@ -440,7 +448,7 @@ export class TcpEnd implements SocketEnd {
     else this.tap.receive(segment, () => this.receive(segment));
   }
 
-  #forgetIfDone(): void {
+  #unregisterIfDone(): void {
     if (this.#isClosed && this.#packets.length === 0) this.#direction.senders.delete(this);
   }
 }

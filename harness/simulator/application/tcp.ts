@@ -17,6 +17,13 @@ interface Listener {
   readonly accept: (end: SocketEnd) => void;
 }
 
+function respondToDial(end: TcpEnd, listener: Listener | undefined): void {
+  end.isReadByProgram = listener?.host !== HARNESS;
+  end.send(listener === undefined ? 'refused' : 'open');
+  if (listener === undefined) end.close();
+  else listener.accept(end);
+}
+
 export class SimTcp {
   tap: Tap | undefined;
   /** Present if the nodes run in a virtual machine (`World.peer`), and only the harness is simulated here. */
@@ -85,21 +92,16 @@ export class SimTcp {
     };
     if (this.isHidden(from, to)) {
       near.isUnreachable = true;
-      createPeer().vanish();
-      near.abort('vanish');
+      createPeer().closeSilently();
+      near.abort({ sendsFin: false });
       return near;
     }
     near.renewPeer = () => {
       const far = createPeer();
       if (this.tap !== undefined) [near.tap, far.tap] = this.tap.dialled({ from, to });
-      // The kernel responds to the SYN. A listener that accepts the connection replaces this handler.
-      far.receive = (segment) => {
-        const listener = segment === 'open' ? this.#ports.find(to, port) : undefined;
-        far.isReadByProgram = listener?.host !== HARNESS;
-        far.send(listener === undefined ? 'refused' : 'open');
-        if (listener === undefined) far.close();
-        else listener.accept(far);
-      };
+      // A listener that accepts the connection replaces this handler.
+      far.receive = (segment) =>
+        respondToDial(far, segment === 'open' ? this.#ports.find(to, port) : undefined);
     };
     near.renewPeer();
     near.send('open');
@@ -107,41 +109,38 @@ export class SimTcp {
   }
 
   /** Call just before a power cut ends the node's host. The machine sends nothing, not even an RST, until it boots. */
-  vanish(node: NodeId): void {
+  cutPower(node: NodeId): void {
     this.#routes.silent.add(node);
-    for (const end of this.#listEnds()) if (end.local.node === node) end.vanish();
+    for (const end of this.#listEnds()) if (end.local.node === node) end.closeSilently();
   }
 
   boot(node: NodeId): void {
     if (!this.#routes.silent.delete(node)) return;
-    for (const end of this.#listEnds()) if (end.peer.local.node === node) end.retransmit();
-    for (const end of this.#listEnds()) end.repeat();
+    for (const end of this.#listEnds()) if (end.peer.local.node === node) end.resumeStalled();
+    for (const end of this.#listEnds()) end.retryAwaited();
   }
 
-  watch(): void {
-    for (const end of this.#listEnds()) end.watch();
+  reactToFault(): void {
+    for (const end of this.#listEnds()) end.reactToFault();
   }
 
   retransmit(links: readonly Link[]): void {
-    for (const link of links) for (const end of this.#findDirection(link).senders) end.retransmit();
-    for (const end of this.#listEnds()) end.repeat();
+    for (const link of links) for (const end of this.#findDirection(link).senders) end.resumeStalled();
+    for (const end of this.#listEnds()) end.retryAwaited();
   }
 
   reset(links: readonly Link[]): void {
-    for (const link of links)
-      for (const end of this.#findDirection(link).senders) {
-        end.breakOff();
-        end.peer.breakOff();
-      }
+    for (const link of links) for (const end of this.#findDirection(link).senders) end.resetBothEnds();
   }
 
-  /** Each link's receiver forgets the connections that its sender has dialled. */
-  forget(links: readonly Link[]): void {
-    for (const link of links) for (const end of this.#listDialled(link)) end.peer.abort('vanish');
+  /** Each link's receiver silently drops the connections that its sender has dialled. */
+  dropAtReceivers(links: readonly Link[]): void {
+    for (const link of links) for (const end of this.#listDialled(link)) end.peer.abort({ sendsFin: false });
   }
 
-  hangUp(link: Link): void {
-    for (const end of this.#listDialled(link)) end.abort('close');
+  /** The link's sender closes the connections that it has dialled. */
+  closeDialled(link: Link): void {
+    for (const end of this.#listDialled(link)) end.abort({ sendsFin: true });
   }
 
   *#listEnds(): Iterable<TcpEnd> {

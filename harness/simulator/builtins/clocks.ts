@@ -36,13 +36,14 @@ function readMonotonic(host: Host): number {
   const ms = host.monotonic();
   busyWait.readings = ms === busyWait.atMs ? busyWait.readings + 1 : 0;
   busyWait.atMs = ms;
-  busyWait.reportedMs =
-    Math.max(busyWait.reportedMs, ms) + (busyWait.readings > BUSY_WAIT.readings ? BUSY_WAIT.stepMs : 0);
+  const stepMs = busyWait.readings > BUSY_WAIT.readings ? BUSY_WAIT.stepMs : 0;
+  busyWait.reportedMs = Math.max(busyWait.reportedMs, ms) + stepMs;
   return busyWait.reportedMs;
 }
 
 function readWall(host: Host): number {
-  return Math.floor(host.wall() + (readMonotonic(host) - host.monotonic()));
+  const busyWaitMs = readMonotonic(host) - host.monotonic();
+  return Math.floor(host.wall() + busyWaitMs);
 }
 
 function readNanos(host: Host): number {
@@ -137,14 +138,18 @@ function addEntry(host: Host, entry: TimelineEntry): TimelineEntry {
   return entry;
 }
 
+/** The time of the latest mark of this name. A number is a time already. */
+function resolveMark(host: Host, mark: unknown): number | undefined {
+  if (typeof mark !== 'string') return mark as number | undefined;
+  const entry = findEntries(host, mark, 'mark').at(-1);
+  if (entry !== undefined) return entry.startTime;
+  throw new DOMException(`The "${mark}" performance mark has not been set`, 'SyntaxError');
+}
+
 function measure(host: Host, [name, from, to]: unknown[]): TimelineEntry {
   const options = (typeof from === 'object' && from !== null ? from : { start: from }) as EntryOptions;
-  const [start, end] = [options.start, options.end ?? to].map((mark) => {
-    if (typeof mark !== 'string') return mark as number | undefined;
-    const entry = findEntries(host, mark, 'mark').at(-1);
-    if (entry !== undefined) return entry.startTime;
-    throw new DOMException(`The "${mark}" performance mark has not been set`, 'SyntaxError');
-  });
+  const start = resolveMark(host, options.start);
+  const end = resolveMark(host, options.end ?? to);
   const endTime = end ?? readMonotonic(host);
   const { duration = endTime - (start ?? 0), detail = null } = options;
   const startTime = start ?? endTime - duration;

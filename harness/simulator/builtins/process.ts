@@ -37,6 +37,12 @@ const NOT_INHERITED = /^(_?send|_?disconnect|connected|_?channel|mainModule)$/;
 
 const processes = new WeakMap<Host, NodeJS.Process>();
 
+/** The current event cannot be stopped. Throwing skips most of it, and the ended host ignores the rest. */
+function endAndUnwind(end: () => void): never {
+  end();
+  throw new Error('the process has exited');
+}
+
 /** The methods of this class must be called in an event of its host. */
 export class SimProcess {
   readonly process: NodeJS.Process;
@@ -72,7 +78,7 @@ export class SimProcess {
     this.#runOnHost(() => {
       const isHandled =
         name !== 'SIGKILL' && this.#events.emit(name, name, Reflect.get(os.constants.signals, name));
-      if (!isHandled && !IGNORED_SIGNALS.has(name)) this.#end(name);
+      if (!isHandled && !IGNORED_SIGNALS.has(name)) this.#terminate(name);
     });
   }
 
@@ -89,11 +95,11 @@ export class SimProcess {
   idle(): void {
     this.#runOnHost(() => {
       if (this.#isInBeforeExit) return;
-      if (!this.#events.emit('beforeExit', Number(this.process.exitCode ?? 0))) this.#exit();
+      if (!this.#events.emit('beforeExit', Number(this.process.exitCode ?? 0))) this.#emitAndExit();
       this.#isInBeforeExit = true;
       this.#host.after(0, () => {
         this.#isInBeforeExit = false;
-        if (this.#host.handles.size === 0) this.#exit();
+        if (this.#host.handles.size === 0) this.#emitAndExit();
       });
     });
   }
@@ -117,14 +123,14 @@ export class SimProcess {
       if (this.#extraCaptures.some((capture) => capture(error) === true)) return;
       if (this.#events.emit('uncaughtException', error, origin)) return;
       this.#write(`${inspect(error)}\n`);
-      this.#exit(1);
+      this.#emitAndExit(1);
     } catch (listenerError) {
       this.#write(`${inspect(listenerError)}\n`);
-      this.#end(`exit code ${LISTENER_FAILED}`);
+      this.#terminate(`exit code ${LISTENER_FAILED}`);
     }
   }
 
-  #exit(code = this.process.exitCode): void {
+  #emitAndExit(code = this.process.exitCode): void {
     this.process.exitCode = code;
     try {
       if (this.#isExiting || this.#host.hasEnded) return;
@@ -135,11 +141,11 @@ export class SimProcess {
       this.process.exitCode ??= 1;
     } finally {
       mounts.get(this.#host)?.threads?.join();
-      this.#end(`exit code ${Number(this.process.exitCode ?? 0) & 0xff}`);
+      this.#terminate(`exit code ${Number(this.process.exitCode ?? 0) & 0xff}`);
     }
   }
 
-  #end(ending: string): void {
+  #terminate(ending: string): void {
     if (!this.#host.hasEnded) this.#plan.exit(ending);
   }
 
@@ -173,8 +179,8 @@ export class SimProcess {
     const output = new Writable({ write, emitClose: false });
     // `pipe` ends any destination but the real stdout and stderr, so this stream stays open.
     const end = (...given: unknown[]): Writable => {
-      const [last] = given;
-      if (typeof last === 'string' || last instanceof Uint8Array) output.write(last);
+      const [chunk] = given;
+      if (typeof chunk === 'string' || chunk instanceof Uint8Array) output.write(chunk);
       const done = given.find((argument) => typeof argument === 'function');
       if (done !== undefined) output.once('finish', done as () => void);
       process.nextTick(() => output.emit('finish'));
@@ -184,17 +190,10 @@ export class SimProcess {
   }
 
   #createMethods(calls: SystemCalls): object {
-    // The current event cannot be stopped. Throwing skips most of it, and the ended host ignores the rest.
-    const throwingAfter =
-      (end: (code?: number) => void) =>
-      (code?: number): never => {
-        end(code);
-        throw new Error('the process has exited');
-      };
     return {
-      exit: throwingAfter((code) => this.#exit(code)),
-      reallyExit: throwingAfter((code = 0) => this.#end(`exit code ${code}`)),
-      abort: throwingAfter(() => this.#end('SIGABRT')),
+      exit: (code?: number) => endAndUnwind(() => this.#emitAndExit(code)),
+      reallyExit: (code = 0) => endAndUnwind(() => this.#terminate(`exit code ${code}`)),
+      abort: () => endAndUnwind(() => this.#terminate('SIGABRT')),
       kill: (pid: number, signal: string | number = 'SIGTERM') => this.#kill(pid, signal),
       cwd: () => calls.cwd,
       chdir: (path: string) => calls.chdir(path),
@@ -222,6 +221,7 @@ export class SimProcess {
     if (signal === 0) return true;
     const name = Object.entries(os.constants.signals).find((entry) => entry.includes(signal))?.[0];
     if (name === undefined) throw new TypeError(`Unknown signal: ${signal}`);
+    // The default action takes effect at once, but a listener runs in a later event.
     if (this.#events.listenerCount(name) === 0) this.signal(name);
     else completeLater(this.#host, () => this.signal(name));
     return true;

@@ -108,7 +108,7 @@ function listCalls(calls: Calls): { holder: object; name: string; call: string }
   });
 }
 
-function isAllowed(host: Host): boolean {
+function mayCallReal(host: Host): boolean {
   if (!isNodeProgram(host) || supervisor?.isInteractive === true) return true;
   const caller = stackHere().find(({ file }) => file !== '' && !file.startsWith(import.meta.dirname));
   // Node.js and the harness use files in a node's event: to write to the console, or to show an assertion.
@@ -130,7 +130,7 @@ export function forbidToPrograms(): void {
       replace(holder, name, (host, args, self, real) => {
         if (host.isLoading === true && ALLOWED_WHILE_LOADING.test(call))
           return callWhileLoading(host, call, args, real);
-        if (isAllowed(host)) return real.apply(self, args);
+        if (mayCallReal(host)) return real.apply(self, args);
         const error = new UsageError(
           `${describeCaller()}: ${host.id} calls ${call}, which is ${is}. This is not allowed in the simulator, ` +
             `where the same seed must give the same run: use ${instead}.`,
@@ -141,11 +141,11 @@ export function forbidToPrograms(): void {
 }
 
 export function refuseToAll(): void {
-  const unknown = builtinModules
+  const unknownModules = builtinModules
     .filter((name) => name.startsWith('node:') && !KNOWN_MODULES.test(name))
     .map((name) => name.slice('node:'.length))
     .map((name) => [name, Object.keys(loadBuiltin(name)).join(' ')] as const);
-  const refused = { ...REFUSED_TO_ALL, 'that module is not simulated': Object.fromEntries(unknown) };
+  const refused = { ...REFUSED_TO_ALL, 'that module is not simulated': Object.fromEntries(unknownModules) };
   for (const [why, calls] of Object.entries(refused))
     for (const { holder, name, call } of listCalls(calls))
       replace(holder, name, (host) => refuse(host, call, why));
@@ -181,7 +181,7 @@ function refuseRealWork(): void {
       reportRealWork(host, type);
       return;
     }
-    // A job of OpenSSL is asynchronous only if it gets a callback.
+    // A `…REQUEST` is a job of OpenSSL, which is asynchronous only if Node.js later assigns it an `ondone` callback.
     const set = (value: unknown): void => {
       reportRealWork(host, type);
       Object.defineProperty(resource, 'ondone', { value });

@@ -57,8 +57,8 @@ class TrialHost implements Host {
   async run(check: Check): Promise<void> {
     const result = runOnHost(this, () => Promise.resolve(this).then(check)).then(() => true);
     // One turn of the real event loop lets all continuations of the last event run.
-    const hasEnded = (): Promise<unknown> => Promise.race([result, new Promise<void>(setRealImmediate)]);
-    for (let eventsLeft = EVENTS_MAX; !(await hasEnded()); eventsLeft--) {
+    const hasFinished = (): Promise<unknown> => Promise.race([result, new Promise<void>(setRealImmediate)]);
+    for (let eventsLeft = EVENTS_MAX; !(await hasFinished()); eventsLeft--) {
       const event = [...this.#events].toSorted((a, b) => a.atMs - b.atMs).at(0);
       if (event === undefined || eventsLeft === 0) throw new Error('it waits for something real');
       this.#events.delete(event);

@@ -18,7 +18,6 @@ class Timeout {
   readonly #run: (timer: Timeout) => void;
   readonly #repeats: boolean;
   readonly #context = new AsyncResource('SimulatedTimer');
-  /** Set while the timer is pending. */
   #cancel: (() => void) | undefined;
   #hasRef = true;
   #isClosed = false;

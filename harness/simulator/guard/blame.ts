@@ -32,9 +32,12 @@ type Listener = (...details: unknown[]) => void;
  */
 export const pulse = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
+const IN_NODE_CODE = 0b01;
+const BEAT_STEP = 0b10;
+
 let beat = 0;
 let runningOwner: EventOwner | undefined;
-let holders = 0;
+let runningSimulations = 0;
 let displaced: { readonly name: string; readonly listeners: readonly Listener[] }[] = [];
 let ownerListener: ((owner: EventOwner | undefined) => void) | undefined;
 let rejection: unknown;
@@ -57,8 +60,7 @@ export function currentRejection(): unknown {
 /** Runs code of this node. Everything that follows from it until the next event belongs to the node as well. */
 export function runFor(owner: EventOwner, run: () => void): void {
   switchTo(owner);
-  // An odd value tells the watchdog that a node's code is running.
-  pulse[0] = beat |= 1;
+  pulse[0] = beat |= IN_NODE_CODE;
   try {
     run();
   } catch (error) {
@@ -79,19 +81,19 @@ export function runForNobody<T>(run: () => T): T {
 
 /** Runs code of the running node that has a deadline of its own, and so may compute for longer than an event. */
 export function runUnwatched<T>(run: () => T): T {
-  pulse[0] = beat & ~1;
+  pulse[0] = beat & ~IN_NODE_CODE;
   try {
     return run();
   } finally {
     // A new value restarts the watchdog's clock for the rest of the event.
-    pulse[0] = beat = (beat + 2) | 0;
+    pulse[0] = beat = (beat + BEAT_STEP) | 0;
   }
 }
 
 /** A new event begins. It belongs to the harness until `runFor` is called. */
 export function beginEvent(): void {
   switchTo(undefined);
-  pulse[0] = beat = (beat + 2) & ~1;
+  pulse[0] = beat = (beat + BEAT_STEP) & ~IN_NODE_CODE;
 }
 
 export function currentOwner(): EventOwner | undefined {
@@ -100,8 +102,8 @@ export function currentOwner(): EventOwner | undefined {
 
 /** Sends uncaught errors to their node until `releaseErrors`. Calls are counted, because simulations may overlap. */
 export function holdErrors(): void {
-  holders++;
-  if (holders > 1) return;
+  runningSimulations++;
+  if (runningSimulations > 1) return;
   setAssertionsFinder(() => runningOwner?.assertions);
   displaceListeners();
 }
@@ -115,8 +117,8 @@ function displaceListeners(): void {
 }
 
 export function releaseErrors(): void {
-  holders--;
-  if (holders === 0) restoreListeners();
+  runningSimulations--;
+  if (runningSimulations === 0) restoreListeners();
 }
 
 function restoreListeners(): void {

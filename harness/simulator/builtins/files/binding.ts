@@ -24,12 +24,10 @@ export interface NativeFunction {
   readonly run: (calls: SystemCalls, ...args: never[]) => unknown;
 }
 
-const withPathCount =
-  (paths: number) =>
-  (run: NativeFunction['run'], syscall?: string): NativeFunction => ({ paths, run, syscall });
-const onDescriptor = withPathCount(0);
-const onPath = withPathCount(1);
-const onPaths = withPathCount(2);
+type Run = NativeFunction['run'];
+const onDescriptor = (run: Run, syscall?: string): NativeFunction => ({ paths: 0, run, syscall });
+const onPath = (run: Run, syscall?: string): NativeFunction => ({ paths: 1, run, syscall });
+const onTwoPaths = (run: Run, syscall?: string): NativeFunction => ({ paths: 2, run, syscall });
 
 function encode(text: string, encoding: Encoding): string | Buffer {
   return encoding === 'buffer' ? Buffer.from(text) : Buffer.from(text).toString(encoding ?? 'utf8');
@@ -52,7 +50,7 @@ function packStats(inode: Inode, useBigInt: boolean): unknown {
   return pack(values, useBigInt);
 }
 
-function stat(follows: boolean): NativeFunction {
+function createStat({ follows }: { follows: boolean }): NativeFunction {
   return onPath((calls, path: string, useBigInt: boolean, _: unknown, throwsIfMissing?: boolean) => {
     const inode = throwsIfMissing === false ? calls.tryFind(path, follows) : calls.find(path, follows);
     return inode && packStats(inode, useBigInt);
@@ -77,18 +75,19 @@ function createChangeVariants(
 
 function transfer(
   calls: SystemCalls,
-  how: 'read' | 'write',
+  direction: 'read' | 'write',
   fd: number,
   buffers: unknown[],
-  at: unknown,
+  position: unknown,
 ): number {
-  const isPosition = (typeof at === 'number' || typeof at === 'bigint') && at >= 0;
+  // Node.js passes null or -1 for the descriptor's current position.
+  const isPosition = (typeof position === 'number' || typeof position === 'bigint') && position >= 0;
   let count = 0;
   try {
     for (const bytes of buffers.map(asBytes)) {
-      const moved = calls[how](fd, bytes, isPosition ? Number(at) + count : undefined);
+      const moved = calls[direction](fd, bytes, isPosition ? Number(position) + count : undefined);
       count += moved;
-      if (how === 'write' && moved < bytes.length) break;
+      if (direction === 'write' && moved < bytes.length) break;
     }
   } catch (error) {
     // A call that has moved some bytes reports their number, and not the error.
@@ -97,20 +96,21 @@ function transfer(
   return count;
 }
 
-function transferRange(how: 'read' | 'write'): NativeFunction {
+function transferRange(direction: 'read' | 'write'): NativeFunction {
   return onDescriptor(
-    (calls, fd: number, buffer: unknown, offset?: number, length?: number, at?: unknown) => {
+    (calls, fd: number, buffer: unknown, offset?: number, length?: number, position?: unknown) => {
       const rest = asBytes(buffer).subarray(offset ?? 0);
-      return transfer(calls, how, fd, [rest.subarray(0, length ?? Infinity)], at);
+      return transfer(calls, direction, fd, [rest.subarray(0, length ?? Infinity)], position);
     },
-    how,
+    direction,
   );
 }
 
-function transferAll(how: 'read' | 'write'): NativeFunction {
+function transferAll(direction: 'read' | 'write'): NativeFunction {
   return onDescriptor(
-    (calls, fd: number, buffers: unknown[], at: unknown) => transfer(calls, how, fd, buffers, at),
-    how,
+    (calls, fd: number, buffers: unknown[], position: unknown) =>
+      transfer(calls, direction, fd, buffers, position),
+    direction,
   );
 }
 
@@ -140,9 +140,9 @@ function writeWhole(
 }
 
 /** libuv removes the destination if the copy fails, also one that was there before. */
-function copyFile(calls: SystemCalls, from: string, to: string, how: number): void {
+function copyFile(calls: SystemCalls, from: string, to: string, flags: number): void {
   const source = calls.find(from);
-  const isExclusive = (how & COPYFILE_EXCL) !== 0;
+  const isExclusive = (flags & COPYFILE_EXCL) !== 0;
   if (!isExclusive && source.type === S_IFREG && calls.tryFind(to) === source) return;
   const fd = calls.open(to, O_WRONLY | O_CREAT | (isExclusive ? O_EXCL : O_TRUNC));
   const { inode } = calls.file(fd);
@@ -197,18 +197,18 @@ export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
   ),
   writeBuffer: transferRange('write'),
   writeBuffers: transferAll('write'),
-  writeString: onDescriptor((calls, fd: number, text: string, at: unknown, encoding: string) => {
+  writeString: onDescriptor((calls, fd: number, text: string, position: unknown, encoding: string) => {
     const bytes = Buffer.from(text, Buffer.isEncoding(encoding) ? encoding : 'utf8');
-    return transfer(calls, 'write', fd, [bytes], at);
+    return transfer(calls, 'write', fd, [bytes], position);
   }, 'write'),
   writeFileUtf8: onPath(writeWhole, 'open'),
-  copyFile: onPaths(copyFile, 'copyfile'),
+  copyFile: onTwoPaths(copyFile, 'copyfile'),
   ftruncate: onDescriptor((calls, fd: number, size: number) => calls.truncate(fd, size)),
   fsync: onDescriptor((calls, fd: number) => calls.sync(fd)),
   fdatasync: onDescriptor((calls, fd: number) => calls.sync(fd)),
 
-  stat: stat(true),
-  lstat: stat(false),
+  stat: createStat({ follows: true }),
+  lstat: createStat({ follows: false }),
   fstat: onDescriptor((calls, fd: number, useBigInt: boolean) => packStats(calls.file(fd).inode, useBigInt)),
   statfs: onPath((calls, path: string, useBigInt: boolean) => {
     calls.find(path);
@@ -217,12 +217,13 @@ export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
   }),
   existsSync: onPath((calls, path: string) => calls.tryFind(path) !== undefined),
   internalModuleStat: onPath((calls, path: string) => {
+    // Node's loader expects 0 for a file, 1 for a directory, and a negative number for an error.
     const inode = calls.tryFind(path);
     return inode === undefined ? -1 : Number(inode.type === S_IFDIR);
   }),
-  access: onPath((calls, path: string, how: number) => {
+  access: onPath((calls, path: string, flags: number) => {
     const isExecutable = (calls.find(path).mode & 0o111) !== 0;
-    if ((how & X_OK) !== 0 && !isExecutable) fail('EACCES');
+    if ((flags & X_OK) !== 0 && !isExecutable) fail('EACCES');
   }),
   ...createChangeVariants('chmod', (inode, mode) => void (inode.mode = inode.type | (mode & 0o7777))),
   ...createChangeVariants('chown', () => undefined),
@@ -254,9 +255,9 @@ export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
   rmSync: onPath((calls, path: string, _: number, isRecursive: boolean) => {
     if (calls.tryFind(path, false) !== undefined) calls.remove(path, isRecursive ? 'tree' : 'file');
   }, 'rm'),
-  rename: onPaths((calls, from: string, to: string) => calls.rename(from, to)),
-  link: onPaths((calls, from: string, to: string) => calls.link(from, to)),
-  symlink: onPaths((calls, target: string, path: string) => calls.symlink(target, path)),
+  rename: onTwoPaths((calls, from: string, to: string) => calls.rename(from, to)),
+  link: onTwoPaths((calls, from: string, to: string) => calls.link(from, to)),
+  symlink: onTwoPaths((calls, target: string, path: string) => calls.symlink(target, path)),
   readlink: onPath((calls, path: string, encoding: Encoding) => {
     const { type, target } = calls.find(path, false);
     return type === S_IFLNK ? encode(target, encoding) : fail('EINVAL');

@@ -10,6 +10,8 @@ export interface DiskWait {
   readonly finish?: () => void;
 }
 
+export type NameOperation = 'creation' | 'removal' | 'rename';
+
 /** Points a name to an inode, or removes the name if there is none. `place` is the state before the change. */
 export interface NameChange {
   readonly place: Place;
@@ -25,8 +27,8 @@ export interface Disk {
   reserve(start: number, length: number): number;
   /** Without bytes, the file is truncated to `start`. */
   write(inode: Inode, path: string, start: number, bytes: Buffer | undefined, apply: () => void): void;
-  /** Creates, removes or moves a name. The changes are atomic. */
-  rename(changes: readonly NameChange[], apply: () => void): void;
+  /** The changes are atomic. A rename has two: it removes the old name, and creates the new one. */
+  changeNames(kind: NameOperation, changes: readonly NameChange[], apply: () => void): void;
   sync(inode: Inode, path: string): DiskWait;
   /** Remembers the calling source line for a call that takes effect later. `call` must not throw. */
   bindCaller(call: () => void): () => void;

@@ -45,8 +45,9 @@ export class Inode {
   mode: number;
   links = 1;
   readonly times: { access: number; modify: number; change: number; readonly birth: number };
-  /** Where a symbolic link points, or the name of a device. */
+  /** Where a symbolic link points. */
   target = '';
+  device: string | undefined;
   /** The path of the real file or directory that this inode mirrors. A file's first change clears it. */
   source: string | undefined;
   /** A directory's entries so far. `undefined` marks a name as absent, even if a real file has it. */
@@ -157,7 +158,7 @@ export class NodeFiles {
   constructor() {
     this.#root.source = '/';
     const devices = this.createInode(S_IFDIR | 0o755);
-    for (const target of DEVICES) devices.entries.set(target, this.createDevice(target));
+    for (const name of DEVICES) devices.entries.set(name, this.createDevice(name));
     // /proc and /sys are hidden, because they describe the real machine.
     this.#root.entries.set('dev', devices).set('proc', undefined).set('sys', undefined);
   }
@@ -167,22 +168,23 @@ export class NodeFiles {
   }
 
   createDevice(name: string): Inode {
-    return Object.assign(this.createInode(S_IFCHR | 0o666), { target: name });
+    return Object.assign(this.createInode(S_IFCHR | 0o666), { device: name });
   }
 
   mount(path: string): Inode {
     const names = path.split('/').filter((name) => name !== '');
-    return names.reduce((parent, name, at) => {
-      const found = at < names.length - 1 ? parent.child(name) : undefined;
-      const inode = found?.type === S_IFDIR ? found : this.createInode(S_IFDIR | 0o755);
-      parent.entries.set(name, inode);
-      return inode;
-    }, this.#root);
+    let directory = this.#root;
+    for (const [at, name] of names.entries()) {
+      // The mounted directory starts empty, even if a real one has its path.
+      const existing = at === names.length - 1 ? undefined : directory.child(name);
+      const child = existing?.type === S_IFDIR ? existing : this.createInode(S_IFDIR | 0o755);
+      directory.entries.set(name, child);
+      directory = child;
+    }
+    return directory;
   }
 
-  /**
-   * Resolves an absolute path. Only its last name may be missing. `followsLast`: follow a link in the last name too.
-   */
+  /** Resolves an absolute path. Only its last name may be missing. A link there is followed if `followsLast` is set. */
   locate(path: string, followsLast: boolean): Place {
     const trail: Place[] = [{ parent: this.#root, name: '', path: '/', inode: this.#root }];
     const names = path.split('/').filter((name) => name !== '');

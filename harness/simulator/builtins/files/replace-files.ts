@@ -114,7 +114,7 @@ function replaceNative(binding: Binding, name: string): void {
     }
     const request = args[requestIndex];
     // An unsupported function is refused now, while the caller's line is still on the stack.
-    if (calls !== undefined) findNative(host, name);
+    if (calls !== undefined) requireNative(host, name);
     const work = (): CallOutcome =>
       calls === undefined
         ? { result: callReal(real.bind(self), name, args, requestIndex) }
@@ -131,6 +131,7 @@ function promiseCall(host: Host, work: () => CallOutcome): Promise<unknown> {
   });
 }
 
+/** An asynchronous call has three steps: `work` takes effect, the call waits for the disk, and `done` is called. */
 function submitCall(host: Host, work: () => CallOutcome, done: AnyFunction): void {
   const { threads, disk } = mounts.get(host) ?? {};
   let outcome: CallOutcome = { result: undefined };
@@ -143,11 +144,11 @@ function submitCall(host: Host, work: () => CallOutcome, done: AnyFunction): voi
     }
   };
   const takeEffect = (): void => catchFailure(() => (outcome = work()));
-  const complete = (release?: () => void): void => {
+  const complete = (releaseThread?: () => void): void => {
     const { result, wait } = outcome;
     const finish = (): void => {
       catchFailure(() => wait?.finish?.());
-      release?.();
+      releaseThread?.();
       if (host.hasEnded) return;
       if (failure !== undefined || result === undefined) done(failure ?? null);
       else done(null, result);
@@ -165,12 +166,12 @@ function submitCall(host: Host, work: () => CallOutcome, done: AnyFunction): voi
   completeLater(host, complete);
 }
 
-function findNative(host: Host, name: string): NativeFunction {
+function requireNative(host: Host, name: string): NativeFunction {
   return NATIVE_FUNCTIONS[name] ?? refuse(host, `${name}() of node:fs`, 'it is not simulated');
 }
 
 function callSimulated(calls: SystemCalls, name: string, given: unknown[]): CallOutcome {
-  const native = findNative(calls.host, name);
+  const native = requireNative(calls.host, name);
   const args = given.map((value, index) =>
     index < native.paths && value instanceof Uint8Array ? asBytes(value).toString() : value,
   );
@@ -185,8 +186,9 @@ function callSimulated(calls: SystemCalls, name: string, given: unknown[]): Call
   };
   const result = asSystemCall(() => native.run(calls, ...(args as never[])));
   const wait = calls.takeWait();
-  const finish = wait?.finish;
-  return { result, wait: wait && finish ? { ms: wait.ms, finish: () => asSystemCall(finish) } : wait };
+  if (wait?.finish === undefined) return { result, wait };
+  const { ms, finish } = wait;
+  return { result, wait: { ms, finish: () => asSystemCall(finish) } };
 }
 
 /**
@@ -201,9 +203,9 @@ function callReal(real: AnyFunction, name: string, args: unknown[], requestIndex
     if (failure.code !== undefined) throw systemError(failure.code, 'write');
     return count;
   }
-  const result = name.endsWith('stat')
-    ? real(...before, undefined, args[requestIndex + 1] ?? name !== 'fstat')
-    : real(...before);
+  const isStat = name.endsWith('stat');
+  const throwsIfMissing = args[requestIndex + 1] ?? name !== 'fstat';
+  const result = isStat ? real(...before, undefined, throwsIfMissing) : real(...before);
   // The array is shared, and the next synchronous call would overwrite it.
   return result instanceof Float64Array || result instanceof BigInt64Array ? result.slice() : result;
 }
@@ -212,16 +214,14 @@ function openDirectory(host: Host, path: string, options: unknown): object {
   const entries = fs.readdirSync(path, { ...(options as object), withFileTypes: true });
   const readSync = (): fs.Dirent | null => entries.shift() ?? null;
   const closeSync = (): void => void entries.splice(0);
-  const later =
-    (work: () => unknown) =>
-    (callback?: AnyFunction): unknown =>
-      callback === undefined ? settleLater(host, work) : callBackLater(host, callback, work);
+  const runAsync = (work: () => unknown, callback?: AnyFunction): unknown =>
+    callback === undefined ? settleLater(host, work) : callBackLater(host, callback, work);
   return {
     path,
     readSync,
     closeSync,
-    read: later(readSync),
-    close: later(closeSync),
+    read: (callback?: AnyFunction) => runAsync(readSync, callback),
+    close: (callback?: AnyFunction) => runAsync(closeSync, callback),
     [Symbol.dispose]: closeSync,
     async *[Symbol.asyncIterator]() {
       while (entries.length > 0) yield await settleLater(host, readSync);

@@ -4,7 +4,7 @@ import { dirname, isAbsolute, resolve } from 'node:path';
 import { attempt } from '../../../base/attempt.ts';
 import type { Host } from '../../guard/host.ts';
 import { fillRandomly } from '../randomness.ts';
-import type { Disk, DiskWait, NameChange } from './disk.ts';
+import type { Disk, DiskWait, NameChange, NameOperation } from './disk.ts';
 import type { FileThreads } from './file-threads.ts';
 import { fail, Failure, type Inode, type NodeFiles, type Place, systemError } from './node-files.ts';
 
@@ -14,6 +14,7 @@ const { S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } = constants;
 /** Far above all real descriptors, so that one that reaches the real kernel names no file. */
 const FIRST_DESCRIPTOR = 2 ** 24;
 const BYTES_MAX = { name: 255, path: 4095 };
+const STANDARD_STREAMS = ['stdin', 'stdout', 'stderr'];
 
 interface OpenFile {
   readonly inode: Inode;
@@ -45,11 +46,10 @@ export class SystemCalls {
     this.cwd = cwd;
     this.#files = files;
     this.#print = print;
-    for (const [fd, target] of ['stdin', 'stdout', 'stderr'].entries())
-      this.#openFiles.set(fd, { inode: files.createDevice(target), path: '', flags: O_RDWR, position: 0 });
+    for (const [fd, name] of STANDARD_STREAMS.entries())
+      this.#openFiles.set(fd, { inode: files.createDevice(name), path: '', flags: O_RDWR, position: 0 });
   }
 
-  /** Returns and clears the wait for the disk that the latest call has started, if any. */
   takeWait(): DiskWait | undefined {
     const wait = this.#wait;
     this.#wait = undefined;
@@ -71,12 +71,12 @@ export class SystemCalls {
     return before;
   }
 
-  find(path: string, follows = true): Inode {
-    return this.#locate(path, follows || path.endsWith('/')).inode ?? fail('ENOENT');
+  find(path: string, followsLink = true): Inode {
+    return this.#locate(path, followsLink || path.endsWith('/')).inode ?? fail('ENOENT');
   }
 
-  tryFind(path: string, follows = true): Inode | undefined {
-    return attempt(() => this.#locate(path, follows).inode);
+  tryFind(path: string, followsLink = true): Inode | undefined {
+    return attempt(() => this.#locate(path, followsLink).inode);
   }
 
   realpath(given: string): string {
@@ -117,9 +117,8 @@ export class SystemCalls {
     const { inode } = file;
     if ((file.flags & O_WRONLY) !== 0) fail('EBADF');
     if (inode.type === S_IFDIR) fail('EISDIR');
-    // An open file has a `target` only if it is a device.
-    if (inode.target === 'zero') return into.fill(0).length;
-    if (inode.target.endsWith('random')) return fillRandomly(this.host, into).length;
+    if (inode.device === 'zero') return into.fill(0).length;
+    if (inode.device === 'random' || inode.device === 'urandom') return fillRandomly(this.host, into).length;
     this.#wait = this.#findDisk(file.path)?.read();
     const count = inode.bytes.subarray(position ?? file.position).copy(into);
     if (position === undefined) file.position += count;
@@ -130,7 +129,7 @@ export class SystemCalls {
     const file = this.file(fd);
     const { inode } = file;
     if (!isWritable(file)) fail('EBADF');
-    if (inode.target.startsWith('std')) this.#print(bytes.toString());
+    if (STANDARD_STREAMS.some((name) => name === inode.device)) this.#print(bytes.toString());
     if (inode.type === S_IFCHR || bytes.length === 0) return bytes.length;
     const start = (file.flags & O_APPEND) === 0 ? (position ?? file.position) : inode.size;
     const count = this.#findDisk(file.path)?.reserve(start, bytes.length) ?? bytes.length;
@@ -176,7 +175,7 @@ export class SystemCalls {
     const place = this.#locateNewFile(to);
     if (inode.type === S_IFDIR) fail('EPERM');
     inode.links++;
-    this.#changeNames({ place, inode });
+    this.#changeNames('creation', { place, inode });
   }
 
   remove(path: string, what: 'file' | 'directory' | 'tree'): void {
@@ -184,9 +183,10 @@ export class SystemCalls {
     const inode = place.inode ?? fail('ENOENT');
     if (inode.type === S_IFLNK && path.endsWith('/')) fail('ENOTDIR');
     if (what !== 'tree') assertRemovable(inode, what === 'directory');
+    // A disk must see each removal, because a power failure may undo only some of them.
     else if (inode.type === S_IFDIR && this.disk !== undefined)
       for (const [name] of inode.list()) this.remove(`${place.path}/${name}`, 'tree');
-    this.#changeNames({ place, inode: undefined });
+    this.#changeNames('removal', { place, inode: undefined });
   }
 
   rename(fromPath: string, toPath: string): void {
@@ -199,13 +199,13 @@ export class SystemCalls {
     if (from.path.startsWith(`${to.path}/`)) fail('ENOTEMPTY');
     if (to.inode !== undefined) assertRemovable(to.inode, inode.type === S_IFDIR);
     inode.links++;
-    this.#changeNames({ place: from, inode: undefined }, { place: to, inode });
+    this.#changeNames('rename', { place: from, inode: undefined }, { place: to, inode });
   }
 
-  #locate(path: string, follows: boolean): Place {
+  #locate(path: string, followsLink: boolean): Place {
     if (path === '') fail('ENOENT');
     if (Buffer.byteLength(path) > BYTES_MAX.path) fail('ENAMETOOLONG');
-    const place = this.#files.locate(isAbsolute(path) ? path : `${this.cwd}/${path}`, follows);
+    const place = this.#files.locate(isAbsolute(path) ? path : `${this.cwd}/${path}`, followsLink);
     if (Buffer.byteLength(place.name) > BYTES_MAX.name) fail('ENAMETOOLONG');
     return path.endsWith('/') && place.inode?.type === S_IFREG ? fail('ENOTDIR') : place;
   }
@@ -219,7 +219,7 @@ export class SystemCalls {
   #create(place: Place, type: number, mode: number): Inode {
     if (place.inode !== undefined) fail('EEXIST');
     const inode = this.#files.createInode(type | (mode & 0o7777 & ~this.#mask), this.host.wall());
-    this.#changeNames({ place, inode });
+    this.#changeNames('creation', { place, inode });
     return inode;
   }
 
@@ -239,7 +239,7 @@ export class SystemCalls {
     else disk.write(inode, path, start, bytes, apply);
   }
 
-  #changeNames(...changes: NameChange[]): void {
+  #changeNames(kind: NameOperation, ...changes: NameChange[]): void {
     const apply = (): void => {
       for (const { place, inode } of changes) {
         if (place.inode !== undefined) place.inode.links--;
@@ -249,7 +249,7 @@ export class SystemCalls {
     };
     const disk = changes.map(({ place }) => this.#findDisk(dirname(place.path))).find(Boolean);
     if (disk === undefined) apply();
-    else disk.rename(changes, apply);
+    else disk.changeNames(kind, changes, apply);
   }
 
   #touch({ times }: Inode, event: 'rename' | 'change', path: string): void {

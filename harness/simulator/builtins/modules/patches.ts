@@ -15,8 +15,9 @@ import { type Host, currentHost, perHost } from '../../guard/host.ts';
 export type Property = readonly [holder: object, key: PropertyKey];
 /** Undefined for an absent property. */
 type Descriptor = PropertyDescriptor | undefined;
+type Groups = (string | undefined)[];
 
-const { defineProperty, getOwnPropertyDescriptor: describe } = Reflect;
+const { defineProperty, getOwnPropertyDescriptor: getDescriptor } = Reflect;
 /** `Error.stackTraceLimit =`, `http.Server.prototype.emit =`, and the like. */
 const ASSIGNMENT =
   /\b(?:(\w+)\.)?([A-Z]\w+)(\.prototype)?(?:\.([\w$]+)|\[['"]([\w$]+)['"]\]) ?(?:\?\?|\|\|)?=(?!=)/g;
@@ -52,7 +53,7 @@ export function findAssignedProperties(text: string): Property[] {
     .filter((name) => Object.hasOwn(globalThis, name))
     .map((name): Property => [globalThis, name]);
   const members = [...text.matchAll(ASSIGNMENT)].flatMap((match): Property[] => {
-    const [module = '', name = '', prototype = '', key = match[5]]: (string | undefined)[] = match.slice(1);
+    const [, module = '', name = '', prototype = '', dottedKey = '', quotedKey = ''] = match as Groups;
     // Loading `node:domain` would change every EventEmitter.
     const isOfModule = isBuiltin(module) && module !== 'domain';
     const owner = isOfModule
@@ -60,7 +61,7 @@ export function findAssignedProperties(text: string): Property[] {
       : listSharedGlobals().get(name);
     const holder = prototype === '' ? owner : readData(owner, 'prototype');
     // A file that declares a function of this name assigns to that function, and not to the built-in.
-    return isObject(holder) && !text.includes(`function ${name}(`) ? [[holder, key]] : [];
+    return isObject(holder) && !text.includes(`function ${name}(`) ? [[holder, dottedKey || quotedKey]] : [];
   });
   return [...globals, ...members];
 }
@@ -88,12 +89,12 @@ export class Patches {
   expect(properties: readonly Property[]): void {
     for (const [holder, key] of properties)
       if (!this.#properties.some((known) => known.holder === holder && known.key === key))
-        this.#properties.push({ holder, key, swappedOut: describe(holder, key) });
+        this.#properties.push({ holder, key, swappedOut: getDescriptor(holder, key) });
   }
 
   swap(): void {
     for (const property of this.#properties) {
-      const state = describe(property.holder, property.key);
+      const state = getDescriptor(property.holder, property.key);
       if (isSame(state, property.swappedOut)) continue;
       // An accessor of the global object tells the hosts apart by itself (globals.ts).
       if (property.holder !== globalThis || state?.get === undefined)
@@ -111,8 +112,8 @@ export function afterLastProgram(cleanup: () => void): void {
 
 export function watchMembers(module: unknown): void {
   if (!isObject(module) || livePatches.size === 0 || snapshots.has(module)) return;
-  watch(module);
-  for (const name of Object.keys(module)) if (/^[A-Z]/.test(name)) watch(readData(module, name));
+  takeSnapshot(module);
+  for (const name of Object.keys(module)) if (/^[A-Z]/.test(name)) takeSnapshot(readData(module, name));
 }
 
 function activate(patches: Patches | undefined): void {
@@ -124,7 +125,7 @@ function activate(patches: Patches | undefined): void {
 
 function startWatching(): void {
   const { defaultMaxListeners } = EventEmitter;
-  for (const value of listSharedGlobals().values()) watch(value);
+  for (const value of listSharedGlobals().values()) takeSnapshot(value);
   onOwnerChange((owner) => activate(owner && patchesByOwner.get(owner)));
   // Restoring the snapshots also restores these three functions.
   Object.assign(Object, REVERSIBLE_DEFINERS);
@@ -160,19 +161,19 @@ function makeReversible(holder: object, key: PropertyKey, given: PropertyDescrip
   }
   activePatches.expect([[holder, key]]);
   // If the harness has loaded the same package, the property is permanent already, and an empty change succeeds.
-  return describe(holder, key)?.configurable === false ? {} : { ...given, configurable: true };
+  return getDescriptor(holder, key)?.configurable === false ? {} : { ...given, configurable: true };
 }
 
-function watch(value: unknown): void {
+function takeSnapshot(value: unknown): void {
   if (!isObject(value) || snapshots.has(value)) return;
-  snapshots.set(value, new Map(Reflect.ownKeys(value).map((key) => [key, describe(value, key)])));
-  watch(readData(value, 'prototype'));
+  snapshots.set(value, new Map(Reflect.ownKeys(value).map((key) => [key, getDescriptor(value, key)])));
+  takeSnapshot(readData(value, 'prototype'));
 }
 
 function restore(holder: object, snapshot: ReadonlyMap<PropertyKey, Descriptor>): void {
   const reset = (key: PropertyKey, before: Descriptor): void => {
     // A getter is not restored, because Node's lazy properties replace their own getters on first use.
-    if (before !== NOT_RESTORED && before?.get === undefined && !isSame(before, describe(holder, key)))
+    if (before !== NOT_RESTORED && before?.get === undefined && !isSame(before, getDescriptor(holder, key)))
       setDescriptor(holder, key, before);
   };
   for (const [key, before] of snapshot) reset(key, before);
@@ -190,7 +191,7 @@ function isSame(a: Descriptor, b: Descriptor): boolean {
 
 /** Calls no getter, since Node's would load more modules. */
 function readData(holder: unknown, key: string): unknown {
-  return isObject(holder) ? describe(holder, key)?.value : undefined;
+  return isObject(holder) ? getDescriptor(holder, key)?.value : undefined;
 }
 
 function isObject(value: unknown): value is object {

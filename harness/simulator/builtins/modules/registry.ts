@@ -45,8 +45,8 @@ export class ModuleRegistry {
   readonly #modulesByUrl = new Map<string, Importable>();
   /** Second views of foreign modules, for importers that unwrap a default export (`EsScript.unwrapsDefault`). */
   readonly #unwrappedByUrl = new Map<string, Importable>();
-  #entry = import.meta.filename;
-  #main: string | undefined;
+  #entryFile = import.meta.filename;
+  #mainFile: string | undefined;
   #param: string | undefined;
   #compiler: Compiler | undefined;
 
@@ -70,7 +70,7 @@ export class ModuleRegistry {
       this.#builtins.set(name, value);
     const global = isolateGlobals(host, {
       ...overrides,
-      [IMPORT]: (name: unknown) => this.#createImport(this.#entry)(name),
+      [IMPORT]: (name: unknown) => this.#createImport(this.#entryFile)(name),
     });
     this.#globals = OWN_GLOBALS.map((name): unknown => Reflect.get(global, name));
   }
@@ -81,9 +81,9 @@ export class ModuleRegistry {
 
   /** Like `import`, but the result is a promise only if a module has a top-level await. */
   load(url: string): Exports | Promise<Exports> {
-    this.#entry = fileURLToPath(url);
+    this.#entryFile = fileURLToPath(url);
     this.#param = readParam(url);
-    const module = this.#getModule(resolveImport(this.#entry, this.#entry));
+    const module = this.#getModule(resolveImport(this.#entryFile, this.#entryFile));
     const finish = (): Exports => unwrapCommonJs(module.namespace);
     return module.evaluate()?.then(finish) ?? finish();
   }
@@ -97,11 +97,11 @@ export class ModuleRegistry {
     this.#compiler = compiler;
     const directory = this.#process.cwd();
     const importer = join(directory, '[command]');
-    this.#main = this.#entry = resolveRequire(resolve(directory, file), importer);
+    this.#mainFile = this.#entryFile = resolveRequire(resolve(directory, file), importer);
     const { Module } = this.#commonJs;
     for (const preload of requires) Module._load(preload, new Module(importer));
     for (const preload of preloads) await this.#createImport(importer)(preload);
-    await this.#getModule(pathToFileURL(this.#main).href).evaluate();
+    await this.#getModule(pathToFileURL(this.#mainFile).href).evaluate();
   }
 
   #createImport(importer: string, unwrapsDefault = false): (specifier: unknown) => Promise<Exports> {
@@ -130,7 +130,8 @@ export class ModuleRegistry {
     const script = loadScript(file, this.#param, this.#compiler);
     if (script.format === 'module') return this.#createEsModule(url, script);
     if (script.format === 'shared') return new ForeignModule(() => script.exports, true);
-    const isMain = file === this.#main;
+    const isMain = file === this.#mainFile;
+    // As in Node.js, `module.parent` is null for the main module, and undefined for one that an ES module imports.
     const parent = isMain ? null : undefined;
     return new ForeignModule(() => this.#commonJs.Module._load(file, parent, isMain), unwrapsDefault);
   }
@@ -141,7 +142,7 @@ export class ModuleRegistry {
     const meta = {
       dirname: dirname(file),
       filename: file,
-      main: file === this.#main,
+      main: file === this.#mainFile,
       resolve: (specifier: string) => resolveImport(specifier, file),
       url,
     };
@@ -178,6 +179,7 @@ export class ModuleRegistry {
     const { namespace } = module;
     if ('module.exports' in namespace) return namespace['module.exports'];
     if (!('default' in namespace)) return namespace;
+    // As in Node.js, this marker lets code that was compiled to CommonJS find the default export.
     const __esModule = { value: true, enumerable: true };
     return Object.create(null, { __esModule, ...Object.getOwnPropertyDescriptors(namespace) });
   }

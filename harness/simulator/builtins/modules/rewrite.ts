@@ -39,7 +39,7 @@ export interface Outline {
 }
 
 export function outlineModule(text: string, sourceType: 'module' | 'commonjs'): Outline {
-  // With a warm cache, nothing is parsed.
+  // The parser is loaded only now, because a process that finds all outlines in the cache does not need it.
   const acorn = createRequire(import.meta.url)('acorn') as typeof Acorn;
   return new OutlineBuilder(text).read(acorn.parse(text, { ecmaVersion: 'latest', sourceType }));
 }
@@ -48,8 +48,9 @@ export function outlineModule(text: string, sourceType: 'module' | 'commonjs'): 
 export function applyEdits(text: string, edits: readonly Edit[]): string {
   let result = '';
   for (const [start, end, replacement] of edits.toSorted((a, b) => a[0] - b[0])) {
-    let excess = replacement.length;
-    const blanks = text.slice(start, end).replaceAll(/./g, () => (excess-- > 0 ? '' : ' '));
+    // `.` matches no line break. The replacement takes the place of the first characters, and the rest become spaces.
+    let seen = 0;
+    const blanks = text.slice(start, end).replaceAll(/./g, () => (++seen <= replacement.length ? '' : ' '));
     result += text.slice(result.length, start) + replacement + blanks;
   }
   return result + text.slice(result.length);
@@ -97,8 +98,9 @@ class OutlineBuilder {
     else if ('callee' in node) this.#readCall(node);
     if (isInFunction) for (const name of listAssignedNames(node)) this.#assigned.add(name);
     else this.#outline.hasAwait ||= isAwait(node);
-    const isInside = isInFunction || 'params' in node || node.type === 'PropertyDefinition';
-    for (const child of childrenOf(node)) this.#visit(child, isInside);
+    // The initializer of a class field runs later, as the body of a function does.
+    const beginsFunction = 'params' in node || node.type === 'PropertyDefinition';
+    for (const child of childrenOf(node)) this.#visit(child, isInFunction || beginsFunction);
   }
 
   #replaceKeyword(start: number, variable: string): void {
@@ -106,26 +108,26 @@ class OutlineBuilder {
   }
 
   /** The semicolon ends a previous statement that has none. */
-  #remove(start: number, end: number, replacement = ''): void {
+  #overwrite(start: number, end: number, replacement = ''): void {
     this.#outline.edits.push([start, end, `;${replacement}`]);
   }
 
-  #request(source: Acorn.Literal): number {
+  #addRequest(source: Acorn.Literal): number {
     return this.#outline.requests.push(readName(source)) - 1;
   }
 
   #readImport(node: Acorn.ImportDeclaration): void {
-    const request = this.#request(node.source);
+    const request = this.#addRequest(node.source);
     for (const part of node.specifiers) {
       const name = part.type === 'ImportSpecifier' ? readName(part.imported) : 'default';
       const from = part.type === 'ImportNamespaceSpecifier' ? { request } : { request, name };
       this.#outline.imports.push([part.local.name, from]);
     }
-    this.#remove(node.start, node.end);
+    this.#overwrite(node.start, node.end);
   }
 
   #readExport({ start, end, source, specifiers, declaration }: Acorn.ExportNamedDeclaration): void {
-    const request = source ? this.#request(source) : undefined;
+    const request = source ? this.#addRequest(source) : undefined;
     for (const { local, exported } of specifiers) {
       if (request === undefined) this.#exported.set(readName(exported), readName(local));
       else this.#outline.exports.push([readName(exported), { request, name: readName(local) }]);
@@ -133,26 +135,26 @@ class OutlineBuilder {
     const declared = declaration?.type === 'VariableDeclaration' ? declaration.declarations : [declaration];
     for (const name of declared.flatMap((part) => (part ? listBoundNames(part.id) : [])))
       this.#exported.set(name, name);
-    this.#remove(start, declaration?.start ?? end);
+    this.#overwrite(start, declaration?.start ?? end);
   }
 
   #readStar({ start, end, source, exported }: Acorn.ExportAllDeclaration): void {
-    const request = this.#request(source);
+    const request = this.#addRequest(source);
     if (exported) this.#outline.exports.push([readName(exported), { request }]);
     else this.#outline.stars.push(request);
-    this.#remove(start, end);
+    this.#overwrite(start, end);
   }
 
   #readDefault({ start, declaration }: Acorn.ExportDefaultDeclaration): void {
     const isDeclared = declaration.type === 'FunctionDeclaration' || declaration.type === 'ClassDeclaration';
     this.#exported.set('default', (isDeclared ? declaration.id?.name : undefined) ?? DEFAULT);
-    if (!isDeclared) this.#remove(start, this.#findEnd('default', start), `let ${DEFAULT}=`);
-    else if (declaration.id) this.#remove(start, declaration.start);
+    if (!isDeclared) this.#overwrite(start, this.#findEnd('default', start), `let ${DEFAULT}=`);
+    else if (declaration.id) this.#overwrite(start, declaration.start);
     else if (declaration.type === 'ClassDeclaration')
-      this.#remove(start, this.#findEnd('class', start), `class ${DEFAULT}`);
+      this.#overwrite(start, this.#findEnd('class', start), `class ${DEFAULT}`);
     else {
       const keywords = `${declaration.async ? 'async ' : ''}function${declaration.generator ? '*' : ''}`;
-      this.#remove(start, this.#findEnd('(', start), `${keywords} ${DEFAULT}(`);
+      this.#overwrite(start, this.#findEnd('(', start), `${keywords} ${DEFAULT}(`);
     }
   }
 

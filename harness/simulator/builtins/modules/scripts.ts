@@ -62,27 +62,25 @@ const isEsmByDirectory = new Map<string, boolean>();
 /** Node.js keeps a source map for as long as its module lives. */
 const sourceMapHolders: Module[] = [];
 
-/**
- * @param param the values that the file gets from `parameters()`
- * @param compiler that of the program's command, if it has one
- */
+/** `param` has the values for `parameters()`, and `compiler` is that of the program's command, if it has one. */
 export function loadScript(file: string, param: string | undefined, compiler?: Compiler): Script {
+  // Parameters and the compiler do not apply to packages, so all programs share one script of each of their files.
   const ownParam = param === undefined || isOfPackage({ file }) ? undefined : param;
   const ownCompiler = compiler !== undefined && isUserFile(file) ? compiler : undefined;
-  const known = scripts.getOrInsertComputed(`${ownCompiler}\0${ownParam}`, () => new Map<string, Script>());
-  const isRealFile = known.has(file) || outsideHost(() => isFile(file));
+  const cache = scripts.getOrInsertComputed(`${ownCompiler}\0${ownParam}`, () => new Map<string, Script>());
+  const isRealFile = cache.has(file) || outsideHost(() => isFile(file));
   const text = isRealFile ? undefined : readWritten(file);
   if (text === undefined)
-    return known.getOrInsertComputed(file, () => outsideHost(() => readScript(file, ownParam, ownCompiler)));
-  // Nodes may have different texts at one path.
-  return known.getOrInsertComputed(`${file}\0${text}`, () => outsideHost(() => compileWritten(text, file)));
+    return cache.getOrInsertComputed(file, () => outsideHost(() => readScript(file, ownParam, ownCompiler)));
+  // The node has written this file itself, and other nodes may have different texts at the same path.
+  return cache.getOrInsertComputed(`${file}\0${text}`, () => outsideHost(() => compileWritten(text, file)));
 }
 
 function compileWritten(given: string, file: string): Script {
   const text = hideBomAndShebang(given);
   if (file.endsWith('.json')) return { format: 'json', text };
   const script = /\.m[jt]s$/.test(file) ? undefined : attempt(() => compileCommonJs(text, file));
-  return script ?? new EsScript(compileAsModule(file, text), pathToFileURL(file).href, true);
+  return script ?? new EsScript(compileAsModule(file, text), pathToFileURL(file).href, { isCompiled: true });
 }
 
 /** Turns a byte order mark or a shebang into something of the same length that may begin a function. */
@@ -123,7 +121,7 @@ function readScript(file: string, param: string | undefined, compiler: Compiler 
   const asModule = (): EsScript =>
     isUserFile(file)
       ? createUserScript(compileAsModule(file, text), url, param)
-      : new EsScript(text, url, false);
+      : new EsScript(text, url, { isCompiled: false });
   if (mayBeModule && isKnownAsEsm(file)) return asModule();
   // `parameters()` reads the values from the name of its caller. Libraries that look at their caller expect a path.
   const name = param !== undefined && /\bparameters\b/.test(text) ? withParam(url, param) : file;
@@ -146,7 +144,7 @@ function isKnownAsEsm(file: string): boolean {
 }
 
 function createUserScript(compiled: string, url: string, param: string | undefined): EsScript {
-  const script = new EsScript(compiled, withParam(url + SIMULATED, param), true);
+  const script = new EsScript(compiled, withParam(url + SIMULATED, param), { isCompiled: true });
   simulatedCopies.set(url, script).set(withParam(url, param), script);
   return script;
 }
@@ -162,6 +160,7 @@ function compileForCommand(compiler: Compiler, file: string, url: string): Commo
 }
 
 function compileCommonJs(text: string, filename: string): CommonJsScript {
+  // The first test only saves the time of the slower second one.
   const mayImport = /\bimport\s*\(/.test(text) && MAY_IMPORT.test(text);
   const body = mayImport ? applyEdits(text, readOutline(text, filename, 'commonjs').edits) : text;
   const compile = (variables: string[]): CommonJsScript['run'] => {
@@ -204,7 +203,7 @@ export class EsScript {
   readonly #options: { readonly filename: string; readonly columnOffset: number };
   readonly #linkers = new Map<string, Linker>();
 
-  constructor(text: string, url: string, isCompiled: boolean) {
+  constructor(text: string, url: string, { isCompiled }: { readonly isCompiled: boolean }) {
     this.file = fileURLToPath(url);
     this.outline = readOutline(text, this.file, 'module');
     this.assigned = findAssignedProperties(text);
@@ -212,7 +211,7 @@ export class EsScript {
     this.unwrapsDefault = isCompiled && !isDeclaredEsm(this.file);
     this.#body = applyEdits(text, this.outline.edits);
     const { length } = this.#writePrologue([]);
-    // The first line of compiled code is not the user's.
+    // The prologue shifts the columns of the first line. That line of compiled code is not the user's.
     this.#options = { filename: url, columnOffset: isCompiled ? 0 : -length };
     if (isCompiled) registerSource(url, ' '.repeat(length) + text);
   }

@@ -31,9 +31,7 @@ export class DatagramHandle implements DatagramSocket {
   readonly #real: RealHandle;
   readonly #type: 'udp4' | 'udp6';
   readonly #context = new AsyncResource('Simulated');
-  /**
-   * The line that created the socket, for refusals. Node.js sends after a lookup, when the caller has left the stack.
-   */
+  /** The creating line, for refusals. Node.js sends after a lookup, when the caller has left the stack. */
   readonly #creator = describeCaller();
   readonly #bufferBytes = { receive: BUFFER_BYTES, send: BUFFER_BYTES };
   #local: Omit<Endpoint, 'node'> | undefined;
@@ -64,7 +62,7 @@ export class DatagramHandle implements DatagramSocket {
     this.#queuedBytes += bytes.length + RECORD_BYTES;
     this.#host.perform('io', this.#context, () => {
       this.#queuedBytes -= bytes.length + RECORD_BYTES;
-      // Node.js finds the socket by the handle that it has made.
+      // Node.js looks up the socket on the real handle, so it must get that one.
       if (this.#local !== undefined) this.onmessage?.(bytes.length, this.#real, bytes, this.#describe(from));
     });
   }

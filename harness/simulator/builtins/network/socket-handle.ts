@@ -105,7 +105,7 @@ export class SocketHandle extends Handle {
     for (const { length } of chunks) this.bytesWritten += length;
     this.#unsent = chunks;
     this.#onWritten = done;
-    this.#flush();
+    this.#continueWrite();
   }
 
   shutdown(request: { callback(): void }): number {
@@ -132,7 +132,7 @@ export class SocketHandle extends Handle {
     this.#socket = undefined;
   }
 
-  #flush(): void {
+  #continueWrite(): void {
     const end = this.#end;
     if (this.#failure !== undefined) {
       this.#finishWrite(createSystemError('write', this.#failure));
@@ -147,7 +147,7 @@ export class SocketHandle extends Handle {
     else
       end.drained = () => {
         end.drained = undefined;
-        this.#context.runInAsyncScope(() => this.host.after(0, () => this.#flush(), 'io'));
+        this.#context.runInAsyncScope(() => this.host.after(0, () => this.#continueWrite(), 'io'));
       };
   }
 
@@ -155,6 +155,7 @@ export class SocketHandle extends Handle {
     if (typeof segment !== 'string') this.#countUnread(segment.length);
     else if (segment === 'end') this.#fin = 'received';
     else if (segment === 'reset' && this.#end.hasTimedOut) this.#failure ??= 'ETIMEDOUT';
+    // Linux reports an RST that follows a FIN as EPIPE.
     else if (segment === 'reset') this.#failure ??= this.#fin === undefined ? 'ECONNRESET' : 'EPIPE';
   }
 
@@ -203,12 +204,14 @@ export class SocketHandle extends Handle {
     const wantsData = this.reading && this.#fin !== 'read';
     if (!wantsData && socket?.connecting === false) {
       this.#deferredReads++;
-      if (this.#failure !== undefined) this.#flush();
+      // A pending write must fail even if the socket does not read.
+      if (this.#failure !== undefined) this.#continueWrite();
       return;
     }
     const segment = this.#takeSegment();
     if (socket === undefined || segment === undefined || socket.destroyed) return;
     (socket as unknown as { _unrefTimer(): void })._unrefTimer();
+    // As in Node's own callbacks, `read(0)` makes the stream start reading, or emit its end.
     if (typeof segment !== 'string') this.#pushBytes(socket, segment);
     else if (segment === 'open') {
       Object.assign(socket, { connecting: false });
@@ -223,7 +226,6 @@ export class SocketHandle extends Handle {
     else socket.destroy(createSystemError('read', this.#failure ?? 'ECONNRESET'));
   };
 
-  /** Gives the socket as many bytes as one read takes, and leaves the rest for the next. */
   #pushBytes(socket: Socket, available: Buffer): void {
     const readBytes = this.#userBuffer?.size ?? READ_BYTES;
     const bytes = available.length > readBytes ? available.subarray(0, readBytes) : available;
@@ -239,11 +241,11 @@ export class SocketHandle extends Handle {
 }
 
 /** Removes up to this many bytes from the front of the chunks. They are a copy, as a driver may reuse its buffer. */
-function takeBytes(chunks: Uint8Array[], most: number): Buffer {
+function takeBytes(chunks: Uint8Array[], maxBytes: number): Buffer {
   let count = 0;
   let length = 0;
-  while (count < chunks.length && length < most) length += chunks[count++].length;
+  while (count < chunks.length && length < maxBytes) length += chunks[count++].length;
   const taken = chunks.splice(0, count);
-  if (length > most) chunks.unshift(taken[count - 1].subarray(most - length));
-  return Buffer.concat(taken, Math.min(length, most));
+  if (length > maxBytes) chunks.unshift(taken[count - 1].subarray(maxBytes - length));
+  return Buffer.concat(taken, Math.min(length, maxBytes));
 }

@@ -54,7 +54,6 @@ interface Addon {
   readonly setErrorConstructor?: AnyFunction;
 }
 
-/** By the add-on's file. Each creates the exports for a host. */
 const addons = new Map<string, (host: Host) => object>();
 /** Leads from a statement to the unfinished iterators of its connection, which cannot close until they have ended. */
 const iterators = new WeakMap<Statement, Map<Statement, Iterator<unknown>>>();
@@ -64,7 +63,8 @@ export function replaceBetterSqlite(): void {
   replace(process, 'dlopen', (host, args, self, real) => {
     const [module, file] = args as [{ exports: unknown }, string];
     if (!addons.has(file) && !runOnHost(undefined, () => isBetterSqlite(file))) return real.apply(self, args);
-    module.exports = addons.getOrInsertComputed(file, () => runOnHost(undefined, () => load(file)))(host);
+    const createExports = addons.getOrInsertComputed(file, () => runOnHost(undefined, () => load(file)));
+    module.exports = createExports(host);
     return undefined;
   });
 }
@@ -90,9 +90,10 @@ function load(file: string): (host: Host) => object {
   }
   replace(addon.Statement.prototype, 'iterate', (_, args, self, real) => {
     const iterator = real.apply(self, args) as Iterator<unknown>;
-    const activeIterators = iterators.get(self as Statement)?.set(self as Statement, iterator);
-    for (const statement of activeIterators?.keys() ?? [])
-      if (!statement.busy) activeIterators?.delete(statement);
+    const activeIterators = iterators.get(self as Statement);
+    if (activeIterators === undefined) return iterator;
+    activeIterators.set(self as Statement, iterator);
+    for (const statement of activeIterators.keys()) if (!statement.busy) activeIterators.delete(statement);
     return iterator;
   });
   const initializer = addon.initialize === undefined ? 'setErrorConstructor' : 'initialize';
@@ -110,7 +111,7 @@ function load(file: string): (host: Host) => object {
 
 function openDatabase(host: Host, addon: Addon, evaluate: Evaluate, args: OpenArguments): Database {
   const [file, given, isInMemory, isReadOnly, mustExist, busyTimeoutMs, ...rest] = args;
-  const [, , descriptor] = rest;
+  const [_logger, _buffer, descriptor] = rest;
   // The add-on reads SQLITE_USE_URI only once, so a node cannot choose whether it has URIs.
   const connection = new Connection(host, { hasUris: false, isReadOnly, busyTimeoutMs });
   if (typeof descriptor === 'number')
@@ -141,7 +142,7 @@ function openDatabase(host: Host, addon: Addon, evaluate: Evaluate, args: OpenAr
     },
     exec: (sql) => real.exec.call(database, connection.rewrite(sql)),
     backup(owner, attached, name, ...others) {
-      const destination = connection.locate(name, false);
+      const destination = connection.locate(name, { isReadOnly: false });
       const release = connection.hold(destination);
       const backup = real.backup.call(database, owner, attached, destination.real, ...others);
       return releaseAfterClose(backup, release);

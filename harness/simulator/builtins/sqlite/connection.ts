@@ -50,7 +50,7 @@ export class Connection implements StatementEffects {
   }
 
   /** Translates the name or URI that the program has given into the one that the real SQLite gets. */
-  locate(name: string, isReadOnly = this.#options.isReadOnly): Location {
+  locate(name: string, { isReadOnly }: { readonly isReadOnly: boolean } = this.#options): Location {
     const uri = URI.exec(name);
     if (uri !== null && !this.#options.hasUris)
       this.refuse(`SQLite for ${name}`, 'URIs are simulated only for node:sqlite');
@@ -132,7 +132,7 @@ export class Connection implements StatementEffects {
     };
     const output = (name: unknown): unknown => {
       if (typeof name !== 'string') return name;
-      const { real, use } = this.locate(name, false);
+      const { real, use } = this.locate(name, { isReadOnly: false });
       if (use !== undefined) this.#requireCopies(name).provide(use);
       return real;
     };

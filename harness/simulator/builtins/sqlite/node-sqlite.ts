@@ -20,11 +20,7 @@ interface SimulatedDatabase {
   readonly open: () => void;
 }
 
-type Method = (
-  simulatedDatabases: SimulatedDatabase,
-  args: unknown[],
-  real: (...args: unknown[]) => unknown,
-) => unknown;
+type Method = (simulated: SimulatedDatabase, args: unknown[], real: AnyFunction) => unknown;
 
 const simulatedDatabases = new WeakMap<object, SimulatedDatabase>();
 const getOpenDatabases = perHost(() => new Set<DatabaseSync>());
@@ -143,7 +139,7 @@ async function backUp(
   options: { progress?: AnyFunction },
   real: AnyFunction,
 ): Promise<unknown> {
-  const location = connection.locate(name, false);
+  const location = connection.locate(name, { isReadOnly: false });
   const reports: unknown[] = [];
   const caller = describeCaller();
   // Waits for the caller's event to end, because the rest of it would race with the backup's thread.

@@ -51,9 +51,7 @@ export class WorkingCopies {
     return this.#locate(path)?.path ?? path;
   }
 
-  /**
-   * The real path for a path on the node. Its directory exists only while there is a copy, so SQLite fails otherwise.
-   */
+  /** The real path for a path on the node. Without a copy its directory is missing, so SQLite cannot open it. */
   toReal(path: string): string {
     if (this.#host.hasEnded) throw new Error('the process has exited');
     const scratch = (this.#scratch ??= this.#createScratch());
@@ -85,11 +83,11 @@ export class WorkingCopies {
     if (place.inode?.refresh !== undefined)
       refuse(this.#host, `SQLite for ${path}`, 'a database that is open under two names is not simulated');
     runOnHost(undefined, () => fs.mkdirSync(dirname(real)));
-    const copy = { files: SUFFIXES.map((suffix) => this.#copyOut(place, suffix, real)), users: 0 };
+    const copy = { files: SUFFIXES.map((suffix) => this.#copyToReal(place, suffix, real)), users: 0 };
     this.#copies.set(path, copy);
     for (const [at, { inode }] of copy.files.entries())
       inode.refresh = () =>
-        copy.users > 0 ? this.#copyIn(inode, real + SUFFIXES[at]) : this.#removeCopy(path);
+        copy.users > 0 ? this.#copyFromReal(inode, real + SUFFIXES[at]) : this.#removeCopy(path);
   }
 
   hold(use: DatabaseUse): () => void {
@@ -98,6 +96,7 @@ export class WorkingCopies {
     if (copy !== undefined) copy.users++;
     return () => {
       if (copy !== undefined && --copy.users === 0) this.#removeCopy(use.path);
+      // A second call must not release the copy again.
       copy = undefined;
     };
   }
@@ -125,7 +124,7 @@ export class WorkingCopies {
     }
   }
 
-  #copyOut({ parent, name, path }: Place, suffix: string, real: string): Copy['files'][number] {
+  #copyToReal({ parent, name, path }: Place, suffix: string, real: string): Copy['files'][number] {
     const found = parent.child(name + suffix);
     const inode = found ?? this.#files.createInode(S_IFREG | 0o644, this.#host.wall());
     if (found === undefined) parent.entries.set(name + suffix, inode);
@@ -133,7 +132,7 @@ export class WorkingCopies {
     return { parent, name: name + suffix, path: path + suffix, inode };
   }
 
-  #copyIn(inode: Inode, real: string): void {
+  #copyFromReal(inode: Inode, real: string): void {
     const bytes = runOnHost(undefined, () => (fs.existsSync(real) ? fs.readFileSync(real) : undefined));
     inode.isAbsent = bytes === undefined;
     if (bytes !== undefined) inode.adopt(bytes, this.#host.wall());
@@ -146,7 +145,7 @@ export class WorkingCopies {
     this.#copies.delete(path);
     for (const [at, { parent, name, inode }] of copy.files.entries()) {
       inode.refresh = undefined;
-      this.#copyIn(inode, real + SUFFIXES[at]);
+      this.#copyFromReal(inode, real + SUFFIXES[at]);
       if (inode.isAbsent) parent.entries.set(name, undefined);
     }
     runOnHost(undefined, () => fs.rmSync(dirname(real), { recursive: true }));

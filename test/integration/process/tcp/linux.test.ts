@@ -94,7 +94,7 @@ async function runInSimulator(steps: Step[]): Promise<Record<Machine, string[]>>
       if (verb === 'do') nodes[machine].terminate();
       if (verb === 'cut' || verb === 'heal') await links[verb](inbound);
       if (verb === 'reboot') {
-        tcp.vanish(machine);
+        tcp.cutPower(machine);
         nodes[machine].kill();
         nodes[machine].start();
       }

@@ -67,7 +67,7 @@ describe('client port', () => {
       disk,
       log,
       clock: realClock,
-      own: { '_/points': () => ({ 'after-append': 3 }) },
+      probeHandlers: { '_/points': () => ({ 'after-append': 3 }) },
       beforeEvent: () => events++,
     });
     address = `http://127.0.0.1:${port}`;

@@ -49,10 +49,10 @@ describe('simulator: disk', () => {
         file.append(bytes('old'));
         file.sync(() => undefined);
         await world.time.sleep(LONG_MS);
-        assert.deepEqual(disk.crash(byPowerFailure), []);
+        assert.deepEqual(disk.crash({ byPowerFailure }), []);
         for (const record of ['123', '456']) file.append(bytes(record));
         file.sync(() => undefined);
-        const [{ offset = 9, length = 0, kept = 0, zeros = 0 } = {}] = disk.crash(byPowerFailure);
+        const [{ offset = 9, length = 0, kept = 0, zeros = 0 } = {}] = disk.crash({ byPowerFailure });
         assert.equal(content(), 'old123456'.slice(0, offset) + '\0'.repeat(zeros));
         assert.deepEqual([offset + length, kept], [9, offset % 3]);
         shapes.add(length === 0 ? 'whole' : zeros > 0 ? 'zeros' : kept > 0 ? 'torn' : 'dropped');
@@ -155,7 +155,7 @@ describe('simulator: disk', () => {
     assert.equal(content(), 'old');
     disk.trouble = {};
     file.append(bytes('refused'));
-    disk.crash(true);
+    disk.crash({ byPowerFailure: true });
     file.append(bytes(', newer'));
     file.sync(note);
     await world.time.sleep(LONG_MS);
@@ -249,7 +249,7 @@ describe('simulator: disk', () => {
     const afterPowerFailure = (seed: string): Promise<string | undefined> =>
       afterCrash(seed, (disk) => {
         disk.file('file').append(bytes('12'));
-        disk.crash(true);
+        disk.crash({ byPowerFailure: true });
       });
     const found = await Promise.all(SEEDS.map(afterPowerFailure));
     assert.deepEqual([...new Set(found)].sort(), ['old', 'old\0', 'old\0\0', 'old1', 'old12']);
@@ -292,7 +292,7 @@ describe('simulator: disk', () => {
     };
     append('file');
     await world.time.sleep(LONG_MS);
-    disk.limited = true;
+    disk.isOutOfDescriptors = true;
     append('file');
     await world.time.sleep(LONG_MS);
     append('other');

@@ -84,7 +84,7 @@ describe('simulator: event loop', () => {
     node.take('a');
     node.take('b');
     await node.by(5);
-    node.loop.forget();
+    node.loop.reset();
     node.take('c');
     assert.deepEqual(await node.by(100), ['c@15'], 'it is as slow in its next life');
   });

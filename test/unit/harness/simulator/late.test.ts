@@ -94,7 +94,7 @@ describe('simulator: late messages', () => {
     pair.send('vote');
     pair.send('beat');
     pair.network.cut([AB]);
-    pair.network.breakOff('b');
+    pair.network.detach('b');
     pair.network.heal([AB]);
     pair.network.attach('b');
     const first = await pair.within(60_000);

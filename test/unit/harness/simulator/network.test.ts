@@ -178,7 +178,7 @@ describe('simulator: network', () => {
       const pair = new Pair();
       pair.up();
       pair.network.shape([AB], { closeMs });
-      pair.network.breakOff('b');
+      pair.network.detach('b');
       pair.network.attach('b');
       pair.send('early');
       const early = await pair.messages(310);

@@ -54,7 +54,7 @@ describe('the addresses of simulated nodes', () => {
       `await sleep(100); net.connect({ host: 'a', port: 80, ${options} }).on('error', ({ code }) => log(code));`;
     async function drive({ tcp, time }, { a }) {
       await time.sleep(1000);
-      tcp.vanish('a');
+      tcp.cutPower('a');
       a.kill();
       await time.sleep(20_000);
     }

@@ -17,7 +17,7 @@ const call = (node, method) => (_, nodes) => nodes[node][method]();
 const cutPower =
   (node) =>
   ({ tcp }, nodes) => {
-    tcp.vanish(node);
+    tcp.cutPower(node);
     nodes[node].kill();
   };
 

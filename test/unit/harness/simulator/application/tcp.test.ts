@@ -129,7 +129,7 @@ describe('simulated TCP', () => {
 
   it('should deliver what a node sent before it vanished, and nothing else until its peer sends', async () => {
     far.send(Buffer.from('y'));
-    simulation.tcp.vanish('b');
+    simulation.tcp.cutPower('b');
     far.send(Buffer.from('z'));
     far.close();
     simulation.tcp.boot('b');
@@ -144,7 +144,7 @@ describe('simulated TCP', () => {
     await links.cut(BACK);
     await links.reset(FORTH);
     await pass();
-    simulation.tcp.vanish('b');
+    simulation.tcp.cutPower('b');
     simulation.tcp.boot('b');
     await pass();
     assert.deepEqual(got.a, []);
@@ -158,7 +158,7 @@ describe('simulated TCP', () => {
     const dialled = simulation.tcp.connect('a', far.local.port);
     dialled.receive = (segment) => got.a.push(segment);
     await pass();
-    simulation.tcp.vanish('b');
+    simulation.tcp.cutPower('b');
     simulation.tcp.boot('b');
     await links.shape(BACK, {});
     await pass(1000);
@@ -195,7 +195,7 @@ describe('simulated TCP', () => {
         () => links.shape(pickLinks(), random.pick([{}, { loss: 1 }, { loss: 0.5 }, { corrupt: 0.5 }])),
         () => {
           const node = random.pick(['a', 'b']);
-          tcp.vanish(node);
+          tcp.cutPower(node);
           for (const end of ends) if (end.local.node === node) close(end);
           return pass(random.pick([0, 500])).then(() => tcp.boot(node));
         },
