@@ -148,12 +148,14 @@ const LEGEND = [
 ];
 
 function tableLines({ targets, phases }: CapReport, width: number): string[] {
-  if (targets.length === 1) return targets.flatMap((target) => singleTargetTable(target, phases));
-  const fitting = Math.max(1, Math.floor((width - LABEL_WIDTH) / TARGET_WIDTH));
-  const blocks = Array.from({ length: Math.ceil(targets.length / fitting) }, (_, block) =>
-    targets.slice(block * fitting, (block + 1) * fitting),
-  );
-  return blocks.flatMap((block, index) => [...(index === 0 ? [] : ['']), ...sideBySide(block, phases)]);
+  if (targets.length === 1) return singleTargetTable(targets[0], phases);
+  const targetsPerBlock = Math.max(1, Math.floor((width - LABEL_WIDTH) / TARGET_WIDTH));
+  const lines: string[] = [];
+  for (let first = 0; first < targets.length; first += targetsPerBlock) {
+    if (first > 0) lines.push('');
+    lines.push(...sideBySide(targets.slice(first, first + targetsPerBlock), phases));
+  }
+  return lines;
 }
 
 function singleTargetTable({ cells }: CapTarget, phases: CapReport['phases']): string[] {

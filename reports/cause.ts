@@ -21,6 +21,7 @@ import { compact } from './compact.ts';
 import { type Period, type Scene, findServingNode, periodOf } from './scene.ts';
 import { describeLostBytes } from './words.ts';
 
+// The most items that a text names before it only counts the rest.
 const SUSPECTS_MAX = 2;
 const FAMILIES_MAX = 4;
 const NEEDS_MAX = 4;
@@ -32,7 +33,7 @@ const FAULT_NOUNS = new Map([
   [PROGRESS, 'the progress check'],
   ['partition', 'a partition'],
 ]);
-const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
+const NUMBERS_FROM_TWO = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
  * The faults that may have caused a problem, the likeliest first. These are the faults that were active at the time. A
@@ -48,10 +49,8 @@ export function findSuspects(scene: Scene, { results, repro }: RunRecord): Fault
   const ended = begun.filter((fault) => !isDuring(fault, period)).sort((a, b) => faultEnd(b) - faultEnd(a));
   const endedButNeeded = active.some(isNeeded) ? undefined : ended.find(isNeeded);
   const lastResort = active.length === 0 && scene.missed === undefined ? ended.at(0) : undefined;
-  return compact([endedButNeeded ?? lastResort, ...rankFaults(active, scene, isNeeded)]).slice(
-    0,
-    SUSPECTS_MAX,
-  );
+  const suspects = compact([endedButNeeded ?? lastResort, ...rankFaults(active, scene, isNeeded)]);
+  return suspects.slice(0, SUSPECTS_MAX);
 }
 
 /**
@@ -87,6 +86,7 @@ function rankFaults(
     (fault) => nextAfterCall.has(fault) || overlappingCalls(fault).length > 0,
     (fault) => nodes.some((node) => affects(fault, node)),
     (fault) => (readEffect(fault).stops === true ? fault.nodes.length : 0),
+    // Between several calls, the earliest fault is the likeliest cause. Before a single call, the latest is.
     ({ start }) => (calls.length > 1 ? -start : start),
   ];
   return faults.toSorted(
@@ -99,7 +99,8 @@ const callPeriod = ({ invoke, completion = invoke }: Call): Period => [invoke.ti
 
 /** Whether the fault stopped a node during a call that failed. A fault that waits for a trigger may start earlier. */
 function interrupts(fault: FaultRecord, calls: readonly Call[]): boolean {
-  if (fault.family === PROGRESS || readEffect(fault).by === undefined) return false;
+  const stoppedBy = readEffect(fault).by;
+  if (fault.family === PROGRESS || stoppedBy === undefined) return false;
   return calls.some(
     (call) =>
       hasFailed(call) &&
@@ -117,10 +118,8 @@ function findRiskPeriod({ period, calls, missed, culprit }: Scene): Period | und
   if (period === undefined) return undefined;
   if (missed && culprit) return periodOf([missed.invoke.time, ...callPeriod(culprit)]);
   const begun = calls.filter(({ invoke }) => invoke.time <= period[1]);
-  return periodOf([
-    ...period,
-    ...begun.flatMap((call) => (hasFailed(call) ? callPeriod(call) : call.invoke.time)),
-  ]);
+  const times = begun.flatMap((call) => (hasFailed(call) ? callPeriod(call) : call.invoke.time));
+  return periodOf([...period, ...times]);
 }
 
 /** A few short sentences. Empty if the problem has no time. */
@@ -160,8 +159,8 @@ function describeResponse(scene: Scene): string | undefined {
   const node = culprit && findServingNode(culprit, scene);
   if (culprit?.completion?.type !== 'ok' || node === undefined) return undefined;
   const when = secondsWords(culprit.completion.time);
-  if (exchanges !== undefined && findResponder(exchanges) === undefined)
-    return `The client of ${node} returned at ${when}.`;
+  const isResponderUnknown = exchanges !== undefined && findResponder(exchanges) === undefined;
+  if (isResponderUnknown) return `The client of ${node} returned at ${when}.`;
   return `${node} responded${node === nodeOf(culprit) ? '' : ` to the client of ${nodeOf(culprit)}`} at ${when}.`;
 }
 
@@ -169,8 +168,7 @@ function describeResponse(scene: Scene): string | undefined {
 function describeOtherFaults(faults: readonly FaultRecord[], { missed }: Scene, riskPeriod: Period): string {
   const count = `${plural(faults.length, 'more fault')} ${faults.length === 1 ? 'was' : 'were'} active`;
   // The viewer lists only the faults of one operation, so the sentence must name its own period.
-  if (missed === undefined)
-    return `${count} ${periodWords(riskPeriod).replace(/^from (.*) to /, 'between $1 and ')}.`;
+  if (missed === undefined) return `${count} ${periodWords(riskPeriod, ['between', 'and'])}.`;
   const families = [...Map.groupBy(faults, ({ family }) => family)].map(([family, members]) => {
     if (family === PROGRESS) return 'the progress check';
     if (members.length > 1) return `${family} (${members.length} times)`;
@@ -207,20 +205,22 @@ export function describeAdded(added: readonly string[]): string[] {
   return added.length === 0 ? [] : [`Shrinking added ${faults} that the original run did not need.`];
 }
 
+/** Completes "The failure needs …". `between` is what a stopped node sent last before the fault, and first after. */
 function describeNeededFault(
   fault: FaultRecord,
   between: readonly string[] | undefined,
   concerned: readonly string[],
 ): string {
   const { family, nodes, start, confirmed } = narrowToHeld(fault);
-  const noun = readEffect(fault).by;
-  const whose = noun === undefined ? `${nodes.join()}'s` : 'its';
   // A crash point's record has the period in which it was set, which does not say when the node died.
   if (listDeaths(fault).length > 0) return `a crash: ${describeFault(fault, concerned)}.`;
-  const next = between?.[0] === between?.[1] ? 'the next one' : `its ${between?.[1]}`;
-  const when = between === undefined ? '' : `, between ${whose} ${between[0]} and ${next}`;
-  if (noun !== undefined && confirmed)
-    return `the ${noun} of ${formatList(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
+  const stoppedBy = readEffect(fault).by;
+  const whose = stoppedBy === undefined ? `${nodes.join()}'s` : 'its';
+  const [before, after] = between ?? [];
+  const next = before === after ? 'the next one' : `its ${after}`;
+  const when = between === undefined ? '' : `, between ${whose} ${before} and ${next}`;
+  if (stoppedBy !== undefined && confirmed)
+    return `the ${stoppedBy} of ${formatList(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
   const what = FAULT_NOUNS.get(family) ?? 'a fault';
   const clause = describeFault(fault, concerned).replace(/^The /, 'the ');
   return `${what} ${describeFaultPeriod(fault)}: ${clause}${when}${noteIfUnconfirmed(fault)}.`;
@@ -263,38 +263,41 @@ function affects(fault: FaultRecord, node: string): boolean {
 export function describeFault(fault: FaultRecord, concerned: readonly string[]): string {
   const { nodes, description } = fault;
   const { sides = [], links, flaps = false, state } = readEffect(fault);
-  const were = (names: readonly string[]): string =>
-    `${formatList(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
-  const again = flaps ? ' again and again' : '';
-  const bySize = sides.toSorted((a, b) => a.length - b.length);
-  if (sides.length > 2) {
-    if (sides.every((side) => side.length === 1))
-      return `${were(sides.flat())} cut off from each other${again}`;
-    const groups = bySize.map((side) => side.toSorted().join(' ')).join(' | ');
-    return `The nodes were split into ${countWords(sides.length)} groups (${groups})${again}`;
-  }
-  if (sides.length === 2) {
-    const side =
-      bySize.find((candidate) =>
-        candidate.some((node) => concerned.includes(node) && affects(fault, node)),
-      ) ?? bySize[0];
-    const others = sides.filter((candidate) => candidate !== side).flat();
-    const rest = others.length === 1 ? others[0] : `the other ${countWords(others.length)}`;
-    return `${were(side)} cut off from ${rest}${again}`;
-  }
+  if (sides.length >= 2) return describePartition(fault, concerned) + (flaps ? ' again and again' : '');
   // A replacement is two changes of membership, and figures show both, so the text must name both.
   if (fault.family === 'membership' && fault.kind.startsWith('replace') && nodes.length === 2)
     return `${nodes[0]} was killed, ${nodes[1]} joined, and ${nodes[0]} was removed`;
   const deaths = listDeaths(fault);
-  const later =
-    deaths.length > DEATHS_MAX ? [`${plural(deaths.length - DEATHS_MAX, 'more death')} followed`] : [];
+  const unnamed = deaths.length - DEATHS_MAX;
+  const later = unnamed > 0 ? [`${plural(unnamed, 'more death')} followed`] : [];
   if (deaths.length > 0) return formatList([...deaths.slice(0, DEATHS_MAX), ...later]);
-  if (links !== undefined && !flaps) return `The ${links.length === 1 ? 'link' : 'links'} ${were(links)} cut`;
-  return state === undefined ? description : `${were(nodes)} ${state}`;
+  if (links !== undefined && !flaps)
+    return `The ${links.length === 1 ? 'link' : 'links'} ${withWere(links)} cut`;
+  return state === undefined ? description : `${withWere(nodes)} ${state}`;
+}
+
+/** Of two sides, the subject is the minority that has a concerned node, or else the smaller side. */
+function describePartition(fault: FaultRecord, concerned: readonly string[]): string {
+  const { sides = [] } = readEffect(fault);
+  const bySize = sides.toSorted((a, b) => a.length - b.length);
+  if (sides.length > 2) {
+    if (sides.every((side) => side.length === 1)) return `${withWere(sides.flat())} cut off from each other`;
+    const groups = bySize.map((side) => side.toSorted().join(' ')).join(' | ');
+    return `The nodes were split into ${countWords(sides.length)} groups (${groups})`;
+  }
+  const isVictim = (node: string): boolean => concerned.includes(node) && affects(fault, node);
+  const subject = bySize.find((side) => side.some(isVictim)) ?? bySize[0];
+  const others = sides.filter((side) => side !== subject).flat();
+  const rest = others.length === 1 ? others[0] : `the other ${countWords(others.length)}`;
+  return `${withWere(subject)} cut off from ${rest}`;
+}
+
+function withWere(names: readonly string[]): string {
+  return `${formatList(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
 }
 
 function countWords(count: number): string {
-  return NUMBERS.at(count - 2) ?? String(count);
+  return NUMBERS_FROM_TWO.at(count - 2) ?? String(count);
 }
 
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
@@ -313,10 +316,10 @@ function describeRestart(fault: FaultRecord): string {
   return `; the restart began then, and was ${outcome} at ${secondsWords(to)}`;
 }
 
-function periodWords(period: Period): string {
+function periodWords(period: Period, [opening, joining] = ['from', 'to']): string {
   if (period[1] < 0) return 'before the clients began';
   const [from, to] = period.map(secondsWords);
-  return from === to ? `at ${from}` : `from ${from} to ${to}`;
+  return from === to ? `at ${from}` : `${opening} ${from} ${joining} ${to}`;
 }
 
 function secondsWords(nanos: number): string {

@@ -14,7 +14,7 @@ import { NANOS_PER_MS, NANOS_PER_SECOND } from '../harness/base/time.ts';
 import { DELIVERED } from './html/page/diagram/trace-items.ts';
 import { logLines } from './html/payload.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';
-import { buildScene } from './scene.ts';
+import { type Period, buildScene } from './scene.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import { groupProblems } from './story.ts';
 import { toShownRecord } from './shown-record.ts';
@@ -54,7 +54,9 @@ interface TraceEvent extends Track {
   readonly args?: object;
 }
 
+/** Gives each track an id when it is first used. */
 class Tracks {
+  /** The metadata events that name the groups and the tracks. */
   readonly names: object[] = Object.entries(GROUPS).map(([name, pid]) => ({
     ph: 'M',
     name: 'process_name',
@@ -63,14 +65,13 @@ class Tracks {
   }));
   readonly #known = new Map<string, Track>();
 
-  get(pid: number, name: string): Track {
-    const known = this.#known.get(name);
-    if (known !== undefined) return known;
-    // Perfetto treats a thread whose tid equals its pid as the main thread, so the two must differ.
-    const track = { pid, tid: this.names.length + 1 };
-    this.#known.set(name, track);
-    this.names.push({ ph: 'M', name: 'thread_name', ...track, args: { name } });
-    return track;
+  getOrAdd(pid: number, name: string): Track {
+    return this.#known.getOrInsertComputed(name, () => {
+      // Perfetto treats a thread whose tid equals its pid as the main thread, so the tids begin above the pids.
+      const track = { pid, tid: this.names.length + 1 };
+      this.names.push({ ph: 'M', name: 'thread_name', ...track, args: { name } });
+      return track;
+    });
   }
 }
 
@@ -80,7 +81,7 @@ function render(record: RunRecord): string {
   const { lines, omitted } = logLines(record);
   const trace = tracePart(record);
   const logged = lines.map(({ node, ms, level, event, fields }): TraceEvent => {
-    const track = tracks.get(GROUPS.Nodes, `${node} log`);
+    const track = tracks.getOrAdd(GROUPS.Nodes, `${node} log`);
     const ts = Math.round(ms * NANOS_PER_MS);
     return { ph: 'i', cat: 'log', name: event, ...track, ts, args: { level, fields } };
   });
@@ -109,37 +110,22 @@ function render(record: RunRecord): string {
 }
 
 function periodEvents(record: RunRecord): TraceEvent[] {
-  const { results } = record;
-  const { durationNs, summary } = results;
-  const test = {
-    pid: GROUPS.Clients,
-    cat: 'test',
-    name: 'the test',
-    window: [0, durationNs],
-    args: { summary },
+  const { durationNs, summary, faults } = record.results;
+  const events: TraceEvent[] = [];
+  let id = 0;
+  const add = (pid: number, cat: string, name: string, [from, to]: Period, args: object): void => {
+    const event = { pid, cat, name, tid: pid, id: ++id };
+    events.push({ ph: 'b', ...event, ts: from, args }, { ph: 'e', ...event, ts: to });
   };
-  const held = results.faults.map(narrowToHeld);
-  const faults = held.map(({ start, end = Math.max(start, durationNs), description, ...args }) => ({
-    pid: GROUPS.Faults,
-    cat: 'fault',
-    name: description,
-    window: [start, end],
-    args,
-  }));
-  const found = groupProblems(results).flatMap((group) => group.problems);
-  const problems = found.flatMap((problem) => {
-    const window = buildScene(problem, record).period;
+  add(GROUPS.Clients, 'test', 'the test', [0, durationNs], { summary });
+  for (const { start, end = Math.max(start, durationNs), description, ...args } of faults.map(narrowToHeld))
+    add(GROUPS.Faults, 'fault', description, [start, end], args);
+  for (const problem of groupProblems(record.results).flatMap((group) => group.problems)) {
+    const { period } = buildScene(problem, record);
     const args = { title: problem.title, explanation: problem.explanation };
-    return window === undefined
-      ? []
-      : { pid: GROUPS.Problems, cat: 'problem', name: problemSentence(problem), window, args };
-  });
-  return [test, ...faults, ...problems].flatMap(
-    ({ window: [from, to], args, ...event }, index): TraceEvent[] => [
-      { ph: 'b', ...event, tid: event.pid, id: index + 1, ts: from, args },
-      { ph: 'e', ...event, tid: event.pid, id: index + 1, ts: to },
-    ],
-  );
+    if (period !== undefined) add(GROUPS.Problems, 'problem', problemSentence(problem), period, args);
+  }
+  return events;
 }
 
 /** A slice for each call. A client goes on under a new process number after an unknown outcome, on the same track. */
@@ -147,7 +133,7 @@ function operationEvents({ plan, results, history }: RunRecord, tracks: Tracks):
   return pairCalls(history).map((call) => {
     const { index, process, time, f, key } = call.invoke;
     const { type: outcome = 'info', time: end = results.durationNs, error } = call.completion ?? {};
-    const track = tracks.get(GROUPS.Clients, `client ${Number(process) % plan.concurrency}`);
+    const track = tracks.getOrAdd(GROUPS.Clients, `client ${Number(process) % plan.concurrency}`);
     const args = { index, process, f, key, outcome, error, node: nodeOf(call) };
     return { ph: 'X', cat: 'operation', name: callWords(call), ...track, ts: time, dur: end - time, args };
   });
@@ -161,7 +147,7 @@ function messageEvents(trace: TracePart | undefined, tracks: Tracks): TraceEvent
       const at = (where: string, ts: number): Omit<TraceEvent, 'ph'> => ({
         cat: 'message',
         name: type,
-        ...tracks.get(GROUPS.Nodes, `${where} messages`),
+        ...tracks.getOrAdd(GROUPS.Nodes, `${where} messages`),
         ts,
       });
       const sent: TraceEvent = { ph: 'X', ...at(node, time), dur: 1, args: { to, fate, content } };

@@ -139,9 +139,10 @@ export function sharesWords({ lines, functions, branches }: Shares): string {
   ]).join(', ');
 }
 
-/** Paths are not cut, so that editors can follow them. `isBrief` leaves out the list of unreached places. */
-export function coverageLines(report: CoverageReport, room: number, isBrief: boolean): string[] {
-  const files = isBrief ? [] : report.files;
+/** Paths are not cut, so that editors can follow them. */
+export function coverageLines(report: CoverageReport | undefined, room: number): string[] {
+  if (report === undefined) return [];
+  const { files } = report;
   const worst = files
     .filter(({ lines }) => countMissed(lines) > 0)
     .slice(0, NAMED_MAX)

@@ -139,6 +139,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly keepGoing?: string;
 }
 
+type Claim = NonNullable<ExplorationReport['claims']>[number];
+
 const FAULTS_NAMED_MAX = 6;
 const LINES_MAX = {
   screen: 24,
@@ -178,36 +180,54 @@ export function explorationSummary(
     ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
   ];
   if (options.brief === true && report.valid === true)
-    return [...head, ...passLines(report, room)].join('\n');
+    return [...head, ...briefPassLines(report, room)].join('\n');
   const { findings = [], findingsPage, keepGoing } = report;
   const hasFailed = report.found.length > 0 || findings.length > 0;
-  const linesWith = (failures: readonly string[]): string[] => [
+  const above = [
     ...head,
-    ...(report.valid === true
-      ? [...claimLines(report, room), ...familyLines(report, room), ...pairLines(report, room)]
-      : []),
-    ...labelled('Known', wrap(knownWords(report), room, hasFailed ? 1 : LINES_MAX.reason)),
-    ...labelled('Note', hasFailed ? [] : noteLines(report.notes ?? [], room, LINES_MAX.notes)),
-    ...(hasFailed ? [] : assertionLines(report.assertions ?? [], room)),
-    ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, hasFailed)),
-    ...labelled('Not counted', unknownRunLines(report, hasFailed, room)),
-    ...failures,
+    ...(report.valid === true ? verbosePassLines(report, room) : []),
+    ...(hasFailed ? shortRemarkLines(report, room) : remarkLines(report, room)),
+  ];
+  const below = [
     ...labelled('Findings', findingsPage && plain(findingsPage)),
     ...labelled('Find more', keepGoing && plain(keepGoing)),
     ...(hasFailed ? [] : nextStepLines(report, room)),
   ];
-  // The failures get the lines that the rest of the summary leaves free.
-  const linesMax = LINES_MAX.screen - linesWith([]).length;
+  const freeLines = LINES_MAX.screen - above.length - below.length;
   const failures =
     findings.length > 0
-      ? listFindings(findings, report.runs, linesMax, room)
-      : listFailures(report.found, linesMax, room);
-  return linesWith(failures).join('\n');
+      ? listFindings(findings, report.runs, freeLines, room)
+      : listFailures(report.found, freeLines, room);
+  return [...above, ...failures, ...below].join('\n');
 }
 
-/** The lines of a pass without `--verbose`. */
-function passLines(report: ExplorationReport, room: number): string[] {
+function remarkLines(report: ExplorationReport, room: number): string[] {
+  const { notes = [], assertions = [], coverage, clientBug } = report;
+  return [
+    ...labelled('Known', wrap(knownWords(report), room, LINES_MAX.reason)),
+    ...labelled('Note', noteLines(notes, room, LINES_MAX.notes)),
+    ...assertionLines(assertions, room),
+    ...coverageLines(coverage, room),
+    // The line "Unknown" already describes a bug in the client.
+    ...labelled('Not counted', clientBug === undefined ? unknownRunLines(report, room) : []),
+  ];
+}
+
+/** The remarks beside failures, which need most of the screen. */
+function shortRemarkLines(report: ExplorationReport, room: number): string[] {
+  const { coverage, notJudged } = report;
+  const coverageTotals = coverage && { ...coverage, files: [] };
+  const mostFrequent = notJudged.at(0);
+  return [
+    ...labelled('Known', wrap(knownWords(report), room, 1)),
+    ...coverageLines(coverageTotals, room),
+    ...labelled('Not counted', mostFrequent && wrap(reasonWords(mostFrequent), room, 1)),
+  ];
+}
+
+function briefPassLines(report: ExplorationReport, room: number): string[] {
   const { claims = [], assertions = [], notJudged, notes, pairs, real, coverage } = report;
+  const tested = claims.filter(({ runs }) => runs > 0);
   const limits = {
     claims: claims.filter(({ runs }) => runs === 0).map(({ property }) => property),
     faults: real?.unconfirmed,
@@ -218,28 +238,38 @@ function passLines(report: ExplorationReport, room: number): string[] {
     notes,
   };
   return [
-    ...labelled('Tested', testedLines(report, room)),
+    ...labelled('Tested', wrap(describeClaims(tested, faultsWords), room, LINES_MAX.tested)),
     ...labelled('Faults', wrap(real?.confirmed.join(', ') ?? '', room, LINES_MAX.summary)),
     ...labelled('Known', wrap(knownWords(report), room, LINES_MAX.reason)),
     ...labelled('Note', noteLines(listUnusualNotes(notes), room, LINES_MAX.notes)),
-    ...(coverage === undefined ? [] : coverageLines(coverage, room, false)),
+    ...coverageLines(coverage, room),
     ...labelled(NOT_COVERED, limitLines(limits, room)),
   ];
 }
 
-/** The tested claims with their faults. `countsRuns` adds the number of runs, and puts the least tested first. */
-function testedLines({ claims = [] }: ExplorationReport, room: number, countsRuns = false): string[] {
-  const tested = claims.filter(({ runs }) => runs > 0);
-  if (countsRuns) tested.sort((a, b) => a.runs - b.runs);
-  const groups = Map.groupBy(tested, ({ runs, under }) => {
-    const isLong = under !== undefined && under.length > FAULTS_NAMED_MAX;
-    const faults = isLong ? `under ${plural(under.length, 'fault type')}` : describeUnder(under);
-    return `${countsRuns ? ` in ${plural(runs, 'run')}` : ''} ${faults}`.trimEnd();
-  });
-  const clauses = [...groups].map(
-    ([evidence, alike]) => quoteClaims(alike.map(({ property }) => property)) + evidence,
-  );
-  return wrap(clauses.join('; '), room, countsRuns ? LINES_MAX.summary : LINES_MAX.tested);
+function verbosePassLines(report: ExplorationReport, room: number): string[] {
+  const { claims = [] } = report;
+  const leastTestedFirst = claims.filter(({ runs }) => runs > 0).sort((a, b) => a.runs - b.runs);
+  const withRuns = (claim: Claim): string => `in ${plural(claim.runs, 'run')} ${faultsWords(claim)}`;
+  const untested = claims.filter(({ runs }) => runs === 0).map(({ property }) => property);
+  return [
+    ...labelled('Tested', wrap(describeClaims(leastTestedFirst, withRuns), room, LINES_MAX.summary)),
+    ...labelled('NOT TESTED', wrap(quoteClaims(untested), room, LINES_MAX.summary)),
+    ...familyLines(report, room),
+    ...pairLines(report, room),
+  ];
+}
+
+/** Claims with the same evidence share a clause: `"a", "b" under kill; "c" without faults`. */
+function describeClaims(claims: readonly Claim[], describeEvidence: (claim: Claim) => string): string {
+  return [...Map.groupBy(claims, describeEvidence)]
+    .map(([evidence, alike]) => `${quoteClaims(alike.map(({ property }) => property))} ${evidence}`.trimEnd())
+    .join('; ');
+}
+
+function faultsWords({ under }: Claim): string {
+  const isLong = under !== undefined && under.length > FAULTS_NAMED_MAX;
+  return isLong ? `under ${plural(under.length, 'fault type')}` : describeUnder(under);
 }
 
 function headWords(report: ExplorationReport): string {
@@ -257,14 +287,6 @@ function searchedWords(report: ExplorationReport): string {
   const work = plural(operations, 'operation');
   const done = real === undefined ? [speedWords(report), work, plural(behaviours, 'behaviour')] : [work];
   return [[...done, found].join(', '), ...describeLeaderChanges(report.leaderChanges)].join('; ');
-}
-
-function claimLines(report: ExplorationReport, room: number): string[] {
-  const untested = report.claims?.filter(({ runs }) => runs === 0).map(({ property }) => property) ?? [];
-  return [
-    ...labelled('Tested', testedLines(report, room, true)),
-    ...labelled('NOT TESTED', wrap(quoteClaims(untested), room, LINES_MAX.summary)),
-  ];
 }
 
 function familyLines({ real, leftOut = real?.leftOut }: ExplorationReport, room: number): string[] {
@@ -285,10 +307,8 @@ function pairLines({ pairs, real }: ExplorationReport, room: number): string[] {
   });
   if (pairs === undefined || missed.length === 0) return [];
   const words = `${pairs.all - pairs.tested} of ${pairs.all} pairs of workload and fault: ${missed.join('; ')}`;
-  return labelled(
-    'Not reached',
-    wrap(words, room, real === undefined ? LINES_MAX.reason : LINES_MAX.reasons),
-  );
+  const linesMax = real === undefined ? LINES_MAX.reason : LINES_MAX.reasons;
+  return labelled('Not reached', wrap(words, room, linesMax));
 }
 
 function knownWords({ known = {} }: ExplorationReport): string {
@@ -297,23 +317,15 @@ function knownWords({ known = {} }: ExplorationReport): string {
     .join('; ');
 }
 
-/** Lists why runs have no verdict, with their first seeds. If there are failures, only the first reason fits. */
-function unknownRunLines(
-  { notJudged, clientBug }: ExplorationReport,
-  hasFailed: boolean,
-  room: number,
-): string[] {
-  // The line "Unknown" already describes the client's bug.
-  if (clientBug !== undefined && !hasFailed) return [];
-  const reasonsMax = hasFailed ? 1 : LINES_MAX.reasons;
-  const linesEach = hasFailed ? 1 : LINES_MAX.reason;
-  const others = sum(notJudged.slice(reasonsMax).map(({ runs }) => runs));
-  return [
-    ...notJudged
-      .slice(0, reasonsMax)
-      .flatMap((group) => wrap(`${runsWords(group)}: ${group.reason}`, room, linesEach)),
-    ...(others === 0 || hasFailed ? [] : [`… and ${plural(others, 'run')} for other reasons`]),
-  ];
+function unknownRunLines({ notJudged }: ExplorationReport, room: number): string[] {
+  const listed = notJudged.slice(0, LINES_MAX.reasons);
+  const lines = listed.flatMap((group) => wrap(reasonWords(group), room, LINES_MAX.reason));
+  const others = sum(notJudged.slice(listed.length).map(({ runs }) => runs));
+  return others === 0 ? lines : [...lines, `… and ${plural(others, 'run')} for other reasons`];
+}
+
+function reasonWords(group: ExplorationReport['notJudged'][number]): string {
+  return `${runsWords(group)}: ${group.reason}`;
 }
 
 /** `7 runs, seeds 4, 9, 12, 13, 20 and 2 more`. */
@@ -322,33 +334,37 @@ function runsWords({ runs, seeds }: RunGroup): string {
   return `${plural(runs, 'run')}, ${seeds.length === 1 ? 'seed' : 'seeds'} ${seeds.join(', ')}${more}`;
 }
 
+/** Why the search is unknown. The first reason that applies is the one that the user must remove first. */
 function unknownWords(report: ExplorationReport): string {
-  const { runs, planned, interrupted, harnessFailures, neverJudged, thin, unknown } = report;
+  const { runs, planned, interrupted, harnessFailures } = report;
   if (report.clientBug !== undefined) return report.clientBug;
   if (report.doubt !== undefined) return report.doubt;
-  if (interrupted) {
-    const left =
-      planned === undefined ? '' : `, with ${formatCount(planned - runs)} of ${plural(planned, 'run')} to go`;
-    return `The search was interrupted${left}.`;
-  }
+  if (interrupted && planned !== undefined)
+    return `The search was interrupted, with ${formatCount(planned - runs)} of ${plural(planned, 'run')} to go.`;
+  if (interrupted) return 'The search was interrupted.';
   if (runs === 0) return 'No run began within --budget. Give it more time.';
-  const logs = report.real === undefined ? ". Repeat one alone to get its nodes' logs" : '';
-  if (2 * harnessFailures > runs) return `The harness failed${runs === 1 ? '' : ` in most runs${logs}`}.`;
+  if (harnessFailures <= runs / 2) return describeTooLittleTested(report);
+  if (runs === 1) return 'The harness failed.';
+  const isSimulated = report.real === undefined;
+  return `The harness failed in most runs.${isSimulated ? " Repeat one alone to get its nodes' logs." : ''}`;
+}
+
+function describeTooLittleTested(report: ExplorationReport): string {
+  const { runs, neverJudged, thin, unknown } = report;
   const notJudged = thin + unknown;
-  const hasEnoughVerdicts = neverJudged.length === 0 && 2 * notJudged <= runs;
+  const hasEnoughVerdicts = neverJudged.length === 0 && notJudged <= runs / 2;
   if (hasEnoughVerdicts && report.missing !== undefined) return `Too little was tested: ${report.missing}.`;
-  if (hasEnoughVerdicts && report.unmet !== undefined)
-    return (
-      'Search longer, or with the workload and faults that reach these required states: ' +
-      `${report.unmet.map(formatAssertionName).join(', ')}.`
-    );
+  const unmet = report.unmet?.map(formatAssertionName).join(', ');
+  if (hasEnoughVerdicts && unmet !== undefined)
+    return `Search longer, or with the workload and faults that reach these required states: ${unmet}.`;
   const subject = runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`;
   const gaps = neverJudged.map(
     (group) => `No run with ${group.part} passed or failed (${runsWords(group)}).`,
   );
   const which = gaps.length === 0 ? `${subject} unknown.` : gaps.join(' ');
+  // In a thin run too little happened. In the other unknown runs, a checker had too much to check.
   const remedy =
-    2 * thin >= notJudged
+    thin >= unknown
       ? 'Fewer faults (--nemesis) or a longer --time-limit let more operations succeed.'
       : 'A lower --rate or a shorter --time-limit leaves less to check.';
   return `${which} ${remedy}`;

@@ -9,7 +9,7 @@ import { leadLines, type Problem, type Validity } from '../harness/history/check
 import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { RUN_FILES } from '../harness/store/directory.ts';
-import type { CheckResult, FaultRecord, RunResults } from '../harness/store/results.ts';
+import type { CheckResult, ClaimResult, FaultRecord, RunResults } from '../harness/store/results.ts';
 import { type RunModel, buildRunModel, describeRunSize } from '../harness/store/run-model.ts';
 import { defined } from '../harness/base/json.ts';
 import { nameFault, narrowToHeld } from '../harness/store/fault-record.ts';
@@ -88,11 +88,8 @@ function renderJunit(record: RunRecord): string {
 
 function listRunProperties(model: RunModel): Record<string, string> {
   const { seed, failure, shrunk } = model;
-  return {
-    seed,
-    counts: describeCounts(model),
-    ...defined({ failure, shrunk: shrunk && describeRunSize(shrunk) }),
-  };
+  const size = shrunk && describeRunSize(shrunk);
+  return { seed, counts: describeCounts(model), ...defined({ failure, shrunk: size }) };
 }
 
 interface TestSuite {
@@ -132,39 +129,40 @@ function testCases(
   search: RunDescription | undefined,
   story: Story | undefined,
 ): TestCase[] {
-  const reported = results.checks.map((check) => toReportedCheck(check, model, story));
-  const claims = results.claims.map((claim): TestCase => {
-    const { property, checker, valid } = claim;
-    const { decides, note } = claimWords(claim);
-    const state = valid === false ? 'broken' : 'undecided';
-    const found = claim.untested
-      ? `"${property}" was not tested`
-      : `"${property}" is ${state}, says the check "${checker}"`;
-    const evidence = reported.find((check) => check.checker === checker)?.summary ?? note;
-    const outcome = toOutcome(valid, decides, found, evidence, note);
-    return { name: `claim: ${property}`, seconds: 0, outcome };
-  });
-  const checks = reported.map((check): TestCase => {
-    const problems = check.problems.map((problem) => problemText(problem, check.file));
-    // The summary is the message, and often a sentence of the first problem too.
-    const text = (problems.length === 0 ? [check.summary] : problems).join('\n\n');
-    const outcome = toOutcome(check.valid, isDecisive(check, results), check.summary, text);
-    const place = check.problems.find((problem) => problem.place !== undefined)?.place;
-    return { name: `check: ${check.checker}`, seconds: check.tookMs / 1000, outcome, place };
-  });
+  const checks = results.checks.map((check) => toReportedCheck(check, model, story));
   const unknownReasons = search?.doubts.map(({ sentence }) => sentence) ?? [];
   const lines =
     story === undefined ? [...new Set([results.summary, ...unknownReasons])] : listStoryLines(story, model);
-  const verdict = toOutcome(results.valid, true, lines[0], lines.join('\n'));
+  const verdict = toOutcome(results.valid, lines[0], lines.join('\n'));
+  const faultsCase = { name: 'faults confirmed', seconds: 0, outcome: faultsOutcome(results.faults) };
   return [
     { name: 'verdict', seconds: results.durationNs / 1e9, outcome: verdict },
-    ...claims,
-    ...checks,
-    ...(search?.findings.map(findingCase) ?? [
-      { name: 'faults confirmed', seconds: 0, outcome: faultsOutcome(results.faults) },
-    ]),
+    ...results.claims.map((claim) => claimCase(claim, checks)),
+    ...checks.map((check) => checkCase(check, results)),
+    ...(search === undefined ? [faultsCase] : search.findings.map(findingCase)),
     { name: 'harness', seconds: 0, outcome: harnessOutcome(results.harnessProblems) },
   ];
+}
+
+function claimCase(claim: ClaimResult, checks: readonly ReportedCheck[]): TestCase {
+  const { property, checker, valid, untested } = claim;
+  const { decides, note } = claimWords(claim);
+  const state = valid === false ? 'broken' : 'undecided';
+  const message = `"${property}" ${untested ? 'was not tested' : `is ${state}, says the check "${checker}"`}`;
+  const evidence = checks.find((check) => check.checker === checker)?.summary ?? note;
+  const outcome = decides ? toOutcome(valid, message, evidence) : skipUnlessPassed(valid, note, message);
+  return { name: `claim: ${property}`, seconds: 0, outcome };
+}
+
+function checkCase(check: ReportedCheck, results: RunResults): TestCase {
+  const { checker, valid, summary, problems, file, tookMs } = check;
+  // The summary is the message, and often a sentence of the first problem too.
+  const texts = problems.length === 0 ? [summary] : problems.map((problem) => problemText(problem, file));
+  const outcome = isDecisive(check, results)
+    ? toOutcome(valid, summary, texts.join('\n\n'))
+    : skipUnlessPassed(valid, 'not claimed under these faults', summary);
+  const place = problems.find((problem) => problem.place !== undefined)?.place;
+  return { name: `check: ${checker}`, seconds: tookMs / 1000, outcome, place };
 }
 
 /** The deciding check gets the sentence and the problems of the story, which may come from the shrunk run. */
@@ -194,19 +192,16 @@ function listStoryLines(story: Story, model: RunModel): string[] {
 function findingCase({ name, sentence, remarks, place, fails }: DescribedFinding): TestCase {
   const text = [sentence, ...placeLines(place), ...remarks].join('\n');
   const output = fails ? undefined : `Warning: ${text}`;
-  return { name, seconds: 0, outcome: toOutcome(!fails, true, sentence, text), place, output };
+  return { name, seconds: 0, outcome: toOutcome(!fails, sentence, text), place, output };
 }
 
-function toOutcome(
-  valid: Validity,
-  decisive: boolean,
-  message: string,
-  text: string,
-  why = 'not claimed under these faults',
-): Outcome {
+function toOutcome(valid: Validity, message: string, text: string): Outcome {
   if (valid === true) return { kind: 'passed' };
-  if (!decisive) return { kind: 'skipped', message: `${why}: ${message}`, text: '' };
   return { kind: valid === false ? 'failure' : 'error', message, text };
+}
+
+function skipUnlessPassed(valid: Validity, why: string, message: string): Outcome {
+  return valid === true ? { kind: 'passed' } : { kind: 'skipped', message: `${why}: ${message}`, text: '' };
 }
 
 function faultsOutcome(faults: readonly FaultRecord[]): Outcome {

@@ -43,12 +43,11 @@ type Run = Pick<RunRecord, 'plan' | 'history' | 'exchanges'> & {
 const DRAWN_MAX = 5;
 
 export function buildScene(problem: Problem, run: Run): Scene {
-  const { operations = [], culprit: index, window = [], labels } = problem;
-  const calls = callsAt(index === undefined ? operations : [...operations, index], run.history);
-  const culprit = calls.find(
-    ({ invoke, completion }) =>
-      index !== undefined && (invoke.index === index || completion?.index === index),
-  );
+  const { operations = [], culprit: culpritIndex, window = [], labels } = problem;
+  const calls = callsAt(culpritIndex === undefined ? operations : [...operations, culpritIndex], run.history);
+  const isCulprit = ({ invoke, completion = invoke }: Call): boolean =>
+    invoke.index === culpritIndex || completion.index === culpritIndex;
+  const culprit = calls.find(isCulprit);
   const figures =
     problem.figures ??
     drawDefaultFigure([...listContext(problem, calls, culprit, run), ...calls], culprit, labels);
@@ -98,13 +97,13 @@ function findLastingState(figure: Figure | undefined, windowEnd: Moment | undefi
 
 /** A client may follow a redirect or route to a leader, and the history then names the node that it was given. */
 function mapResponders(calls: readonly Call[], { exchanges }: Run): Map<number, string> {
-  return new Map(
-    (exchanges === undefined ? [] : calls).flatMap((call) => {
-      const callExchanges = findExchanges(exchanges, call.invoke.index)?.exchanges ?? [];
-      const responder = findResponder(callExchanges);
-      return responder === undefined || responder === nodeOf(call) ? [] : [[call.invoke.index, responder]];
-    }),
-  );
+  const responders = new Map<number, string>();
+  if (exchanges === undefined) return responders;
+  for (const call of calls) {
+    const responder = findResponder(findExchanges(exchanges, call.invoke.index)?.exchanges ?? []);
+    if (responder !== undefined && responder !== nodeOf(call)) responders.set(call.invoke.index, responder);
+  }
+  return responders;
 }
 
 /** The node that has really responded, or else the node that the history names. */

@@ -26,6 +26,11 @@ export function isLarge({ operations, faults }: typeof SMALL): boolean {
   return operations > SMALL.operations || faults > SMALL.faults;
 }
 
+/** A diagnosis names its runtime only if the shrunk run was not made in the simulator. */
+export function isSimulated({ runtime }: Diagnosis): boolean {
+  return runtime === undefined;
+}
+
 /** Cached, because the sections of a page compare problems by identity. */
 const reportedRuns = new WeakMap<RunRecord, ReportedRun>();
 
@@ -66,6 +71,7 @@ export function countReportedFaults(run: ReportedRun): RunFaults {
   return shrunk === undefined ? faults : { ...faults, settings: shrunk.faults.settings };
 }
 
+/** Whether this is the run of the diagnosis. No id links the two, so their contents are compared. */
 function isDescribedBy({ history, results }: RunRecord, diagnosis: Diagnosis): boolean {
   const isInHistory = ({ index, time, type, f }: Operation): boolean => {
     const entry = history.at(index);
@@ -86,15 +92,11 @@ function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): Reported
   const times = [...history.map(({ time }) => time), ...faults.map(({ start, end = start }) => end)];
   const durationNs = Math.max(0, ...times, ...(problem.window ?? []));
   const summary = problem.explanation;
-  const { rate: _rate, ...rest } = plan;
+  // A shrunk run replays a list of operations, so the original's rate does not apply.
+  const { rate: _rate, ...planWithoutRate } = plan;
+  const timeLimitMs = durationNs / NANOS_PER_MS;
   return {
-    plan: {
-      ...rest,
-      runtime,
-      concurrency,
-      nodes: plan.nodes.slice(0, nodes),
-      timeLimitMs: durationNs / NANOS_PER_MS,
-    },
+    plan: { ...planWithoutRate, runtime, concurrency, nodes: plan.nodes.slice(0, nodes), timeLimitMs },
     results: {
       valid: false,
       summary,
@@ -112,14 +114,14 @@ function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): Reported
   };
 }
 
-/** A few operations cannot support a pass, so only the failed checks of the shrunk run are shown. */
+/** Adds what only the original run knows. A few operations cannot support a pass, so only failed checks are kept. */
 function joinRuns(shrunk: RunRecord, diagnosis: Diagnosis, original: RunRecord): ReportedRun {
   const { claims, replays, canSimulate } = original.results;
   const failed = shrunk.results.checks.filter(
     ({ checker, valid }) => valid === false && decides(checker, claims),
   );
   // The simulator's diagnosis also knows the order of simultaneous statements, and when a fault at a step began.
-  const diagnosed = diagnosis.runtime === undefined ? diagnosis.problem : {};
+  const diagnosed = isSimulated(diagnosis) ? diagnosis.problem : {};
   // Some signs of a bug in the client show only among many operations.
   const { clientHint } =
     original.results.checks.find(({ checker }) => checker === diagnosis.checker)?.problems.at(0) ?? {};

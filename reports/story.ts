@@ -27,6 +27,7 @@ import {
   type ReportedRun,
   countReportedFaults,
   isLarge,
+  isSimulated,
   buildOriginalModel,
   selectReportedRun,
 } from './shrunk-run.ts';
@@ -112,8 +113,7 @@ export function buildStory(record: RunRecord): Story | undefined {
   // The page of the original run links to the shrunk run, whose nodes and faults are not its own.
   if (run.isOriginal) return story;
   if (diagnosis === undefined) return addReproCause(story, repro);
-  const explained =
-    diagnosis.runtime === undefined ? addNeeds(story, diagnosis) : addReproCause(story, repro);
+  const explained = isSimulated(diagnosis) ? addNeeds(story, diagnosis) : addReproCause(story, repro);
   return { ...explained, diagnosis, cause: [describeShrinking(run, diagnosis), ...explained.cause] };
 }
 
@@ -134,14 +134,10 @@ function addReproCause(story: Story, repro: RunRepro | undefined): Story {
   return { ...story, cause, isProved, suspects: faults.length === 0 ? [] : story.suspects };
 }
 
+/** In the simulator, reruns without each fault can prove which faults the failure needs. */
 function addNeeds(story: Story, diagnosis: Diagnosis): Story {
-  const { repro, original = story.run } = story.run;
-  const known = repro?.shrunk?.added ?? diagnosis.added ?? [];
-  const families = new Set(diagnosis.faults.map(({ family }) => family));
-  const absent = [...families].filter((name) =>
-    original.results.faults.every(({ family }) => family !== name),
-  );
-  const added = known.length > 0 ? known : absent;
+  const { repro } = story.run;
+  const added = listAddedFaults(story.run, diagnosis);
   const needs = describeNeeds({ ...diagnosis, added });
   if (needs === undefined) {
     // Fault settings, such as lost messages, last for the whole run, and only the repro lists them.
@@ -151,6 +147,15 @@ function addNeeds(story: Story, diagnosis: Diagnosis): Story {
     return { ...story, cause: [...describeAdded(added), ...cause] };
   }
   return { ...story, cause: needs, isProved: added.length === 0, suspects: diagnosis.faults };
+}
+
+/** The faults that shrinking has added. If none is recorded, these are the families that the original run lacks. */
+function listAddedFaults(run: ReportedRun, diagnosis: Diagnosis): readonly string[] {
+  const recorded = run.repro?.shrunk?.added ?? diagnosis.added ?? [];
+  if (recorded.length > 0) return recorded;
+  const toFamilies = (faults: readonly FaultRecord[]): Set<string> =>
+    new Set(faults.map(({ family }) => family));
+  return [...toFamilies(diagnosis.faults).difference(toFamilies((run.original ?? run).results.faults))];
 }
 
 function describeShrinking(run: ReportedRun, { operations, nodes, faults }: Diagnosis): string {
@@ -187,10 +192,8 @@ export function findCode({ problem, group, run, scene }: Story): { place?: CodeP
     const isEarlier =
       (buildScene(other, run).period?.[1] ?? Infinity) + LOG_RESOLUTION_NS < (scene.period?.[0] ?? 0);
     const lead = attribute(problemSentence(other), foundBy, group.foundBy);
-    return {
-      place: other.place,
-      lead: isEarlier ? `${lead} That was earlier in the run than this failure.` : lead,
-    };
+    const remark = isEarlier ? ' That was earlier in the run than this failure.' : '';
+    return { place: other.place, lead: lead + remark };
   }
   return {};
 }
@@ -204,6 +207,7 @@ export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
   const [problem] = group.problems;
   const scene = buildScene(problem, record);
   const suspects = findSuspects(scene, record);
+  const canHaveFaults = findRunTraits(record.plan).hasClients && !record.isHistoryFile;
   return {
     group,
     problem,
@@ -211,10 +215,7 @@ export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
     sentence: problemSentence(problem),
     mismatch: describeMismatch(problem),
     suspects,
-    cause:
-      findRunTraits(record.plan).hasClients && !record.isHistoryFile
-        ? describeSuspects(scene, suspects, record)
-        : [],
+    cause: canHaveFaults ? describeSuspects(scene, suspects, record) : [],
     isProved: false,
     run: record,
     also: describeOtherOccurrences(scene, group, record),
@@ -231,9 +232,11 @@ function describeOtherOccurrences(
   const keys = new Set(
     problems.map((problem) => canonical(problem.key ?? buildScene(problem, record).key ?? key ?? null)),
   );
-  if (keys.size > more) return `Also seen on ${plural(more, 'other key')}`;
-  // The keys of unlisted problems are not known.
-  const where = keys.size > 1 && problems.length > more ? `, on ${plural(keys.size, 'key')} in all` : '';
+  const hasOneKeyEach = keys.size > more;
+  if (hasOneKeyEach) return `Also seen on ${plural(more, 'other key')}`;
+  // A checker may count more problems than it lists, and their keys are not known.
+  const areAllListed = problems.length > more;
+  const where = keys.size > 1 && areAllListed ? `, on ${plural(keys.size, 'key')} in all` : '';
   return `Also seen ${plural(more, 'more time')}${where}`;
 }
 
@@ -244,9 +247,8 @@ export function describeBrokenClaim({ plan, results }: RunRecord): string {
 
 /** The further checks that failed, which a shrunk run may pass. Empty if there is none. */
 export function describeOtherViolations({ run }: Story): string {
-  const others = describeViolations((run.original ?? run).results)
-    .slice(1)
-    .join('; ');
+  const [, ...further] = describeViolations((run.original ?? run).results);
+  const others = further.join('; ');
   return others === '' || run.original === undefined ? others : `in the original run: ${others}`;
 }
 
@@ -303,19 +305,15 @@ function describeSecondOpinion({ problem, group }: Story, results: RunResults): 
       true: 'disagrees, so one of the two has a bug',
       unknown: 'did not finish within its limits',
     };
-    return {
-      holds: valid === 'unknown' ? valid : !valid,
-      words: `A second algorithm (${algorithm}) ${says[`${valid}`]}.`,
-    };
+    const agrees = valid === 'unknown' ? valid : !valid;
+    return { holds: agrees, words: `A second algorithm (${algorithm}) ${says[`${valid}`]}.` };
   }
   const failed = results.checks.filter((check) => check.valid === false && isDecisive(check, results));
   const others = failed.map(({ checker }) => checker).filter((name) => name !== group.foundBy);
   if (others.length === 0)
     return { holds: 'unknown', words: 'No second algorithm has checked this violation.' };
-  return {
-    holds: true,
-    words: `The run also fails the ${others.length === 1 ? 'check' : 'checks'} ${formatList(others)}.`,
-  };
+  const checks = `${others.length === 1 ? 'check' : 'checks'} ${formatList(others)}`;
+  return { holds: true, words: `The run also fails the ${checks}.` };
 }
 
 function describeReplays({ replays }: RunResults): Reason {

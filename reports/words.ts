@@ -102,6 +102,7 @@ export function describeLeaderChanges(count: number | undefined): string[] {
   ];
 }
 
+/** A hold keeps a fault active until the other nodes have taken over, or until a time limit. */
 function describeHold({ isReached, waitedMs, leader, successor }: Hold): string {
   const waited = formatDuration(waitedMs);
   if (!isReached) return `and no other node took over within ${waited}`;
@@ -127,9 +128,9 @@ type LostBytes = NonNullable<FaultRecord['lostBytes']>[number];
 export function describeLostBytes(fault: FaultRecord, most: number): string[] {
   const { lostBytes = [] } = fault;
   const subject = `The ${readEffect(fault).by ?? 'crash'}`;
-  const isTorn = ({ kept, zeros }: LostBytes): number => Number(kept !== undefined || zeros !== undefined);
+  const isTorn = ({ kept, zeros }: LostBytes): boolean => kept !== undefined || zeros !== undefined;
   const sentences = lostBytes
-    .toSorted((a, b) => isTorn(b) - isTorn(a))
+    .toSorted((a, b) => Number(isTorn(b)) - Number(isTorn(a)))
     .map((lost) => `${subject} ${describeLoss(lost)}.`);
   const rest =
     sentences.length > most ? [`It dropped ${plural(sentences.length - most, 'more range')} of bytes.`] : [];

@@ -97,6 +97,7 @@ type ReproSize = Pick<
 
 /** `needs kill and pause`. Without a proof it says only what was seen. */
 export function describeNeeds(finding: NeededFaults): string {
+  // Each trigger is a set of faults that is enough for the failure.
   const { needs, triggers = [needs], isProved, smallest } = finding;
   if (needs.length === 0) {
     if (isProved) return 'needs no fault';
@@ -160,9 +161,8 @@ export function nameSimilar(
   const numbers = findings.flatMap(({ name }, index) =>
     mayBeOneWith.includes(name) ? String(index + 1) : [],
   );
-  return numbers.length === 0
-    ? undefined
-    : `${numbers.length === 1 ? 'finding' : 'findings'} ${formatList(numbers)}`;
+  if (numbers.length === 0) return undefined;
+  return `${numbers.length === 1 ? 'finding' : 'findings'} ${formatList(numbers)}`;
 }
 
 /** The flags with which a search gets past every symptom of the finding. */

@@ -116,10 +116,8 @@ function partitionSection({ targets, phases }: CapReport): Markup | undefined {
 const BAR = { width: 48, height: 6 } as const;
 
 function shareCell(share: number | undefined): Markup {
-  const bar =
-    share === undefined
-      ? ''
-      : markup`<svg class="share" width="${BAR.width}" height="${BAR.height}" aria-hidden="true">
+  if (share === undefined) return markup`<td class="number">${NO_VALUE}</td>`;
+  const bar = markup`<svg class="share" width="${BAR.width}" height="${BAR.height}" aria-hidden="true">
           <rect class="whole" width="${BAR.width}" height="${BAR.height}"/>
           <rect class="part" width="${Math.round(share * BAR.width)}" height="${BAR.height}"/></svg>`;
   return markup`<td class="number">${percent(share)}${bar}</td>`;
@@ -139,23 +137,28 @@ const STRONG_CONSISTENCY = /lineariz|strict.*serializ/i;
 
 /** What the target gave up under a fault: service, and the claims that it violated or does not make. */
 function costCell(cell: CapCell): Markup {
-  const { family, served, minority, majority, claims, verdict } = cell;
-  const sides =
-    minority === undefined ? { clients: served } : { 'the minority': minority, 'the majority': majority };
-  const lost = Object.entries(sides).flatMap(([who, share = 1]) =>
-    family === 'none' || share >= FULL_SERVICE ? [] : `${percent(1 - share)} less for ${who}`,
+  const { served, minority = 0, claims, verdict } = cell;
+  const claimsStrong = claims.some(({ property, checker }) =>
+    STRONG_CONSISTENCY.test(`${property} ${checker}`),
   );
-  const isWeak =
-    (minority ?? 0) > 1 / 2 &&
-    !claims.some(({ property, checker }) => STRONG_CONSISTENCY.test(`${property} ${checker}`));
+  const isWeak = minority > 1 / 2 && !claimsStrong;
   const costs = Object.entries({
-    Service: lost.join(', '),
+    Service: describeLostService(cell),
     Consistency: isWeak ? 'it serves the minority, and does not claim linearizability in this workload' : '',
     Broken: listClaims(cell, 'broken'),
     'Not claimed': listClaims(cell, 'not claimed'),
   }).flatMap(([what, words]) => (words === '' ? [] : markup`<div><b>${what}:</b> ${words}</div>`));
   const none = verdict === 'kept' && served !== undefined ? 'nothing' : 'not known';
   return markup`<td class="wide">${costs.length === 0 ? none : costs}</td>`;
+}
+
+function describeLostService({ family, served, minority, majority }: CapCell): string {
+  if (family === 'none') return '';
+  const shares =
+    minority === undefined ? { clients: served } : { 'the minority': minority, 'the majority': majority };
+  return Object.entries(shares)
+    .flatMap(([who, share = 1]) => (share >= FULL_SERVICE ? [] : `${percent(1 - share)} less for ${who}`))
+    .join(', ');
 }
 
 function listClaims({ claims }: CapCell, wanted: Kept): string {

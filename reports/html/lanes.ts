@@ -30,11 +30,12 @@ const CRASH_EVENTS = new Map([
   ['started', 'restarted'],
 ]);
 
-/** A mark with its times in nanoseconds. An end outside the picture is infinite. */
+/** A box in a lane. `from` is -Infinity if it begins before the picture, and `to` is Infinity if it ends after it. */
 interface Bar {
   readonly from: number;
   readonly to: number;
   readonly label: string;
+  /** The CSS class. `done` is an ordinary mark, and `struck` a fault or a crash. */
   readonly look: NonNullable<Mark['look']> | 'done' | 'struck';
   /** What a click selects. Default: the bar's period. */
   readonly link?: Link | undefined;
@@ -43,6 +44,13 @@ interface Bar {
 interface Row {
   readonly name: string;
   readonly bars: readonly Bar[];
+}
+
+interface Crashes {
+  /** The faults that stopped a node. */
+  readonly faults: readonly FaultRecord[];
+  /** The node's other outages, which only its trace or its log records. */
+  readonly outages: readonly Bar[];
 }
 
 export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecord): Markup {
@@ -58,7 +66,8 @@ export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecor
   const axis = new Axis([...drawn, ...overlaps]);
   const lanes = rows.map(({ name, bars }) => {
     const laneBars = bars.filter((bar) => drawn.has(bar)).sort((a, b) => a.from - b.from);
-    if (laneBars.length === 0 && bars.length > 0) return '';
+    const hasLostAllBars = laneBars.length === 0 && bars.length > 0;
+    if (hasLostAllBars) return '';
     return markup`<div class="lane"><b>${cut(name, LABEL_MAX)}</b>${laneBars.map((bar) => drawBar(bar, axis))}</div>`;
   });
   const bands = overlaps.map((bar) => {
@@ -80,61 +89,63 @@ function buildRows(
   { suspects, scene }: Story,
   record: RunRecord,
 ): Row[] {
-  const stops = record.results.faults.filter((fault) => {
-    const { stops = false, state } = readEffect(fault);
-    return fault.confirmed && stops && state !== undefined && isDuring(narrowToHeld(fault), period);
+  // A node may have several lanes. Only the first one shows its crashes.
+  const crashesByLane = lanes.map(({ node }, index): Crashes => {
+    const isFirstOfNode = node !== undefined && lanes.findIndex((lane) => lane.node === node) === index;
+    return isFirstOfNode ? findCrashes(node, period, record) : { faults: [], outages: [] };
   });
-  const nodes = [...new Set(lanes.flatMap(({ node }) => node ?? []))];
-  const crashes = new Map(nodes.map((node) => [node, findCrashes(node, stops, period, record)]));
-  const marked = new Set([...crashes.values()].flatMap(({ faults }) => faults));
-  const others = suspects.filter((fault) => !marked.has(fault) && narrowToHeld(fault).start <= period[1]);
-  // The picture grows to include earlier faults and long outages, so that their starts and ends are visible.
-  const ended = others.map(narrowToHeld).filter(({ end = Infinity }) => end <= period[0]);
-  const outages = [...crashes.values()].flatMap((nodeCrashes) => nodeCrashes.outages);
-  const outageTimes = outages.flatMap(({ from, to }) => [from, to]).filter(Number.isFinite);
-  const widened = periodOf([...period, ...ended.map(({ start }) => start), ...outageTimes]) ?? period;
-  const rows = lanes.map((lane) => {
-    const { name, node = '', marks } = lane;
-    const bars = marks.map((mark): Bar => {
+  const inLanes = new Set(crashesByLane.flatMap(({ faults }) => faults));
+  const others = suspects.filter((fault) => !inLanes.has(fault) && narrowToHeld(fault).start <= period[1]);
+  const widened = widenPeriod(period, others, crashesByLane);
+  const rows = lanes.map(({ name, node, marks }, index) => {
+    const { faults, outages } = crashesByLane[index];
+    const marked = marks.map((mark): Bar => {
       const call = findCall(mark, scene);
       return { ...markBar(mark, record), link: call && { operation: call.invoke.index } };
     });
-    // A node may have several lanes. Only the first one shows its crashes.
-    const laneCrashes = lanes.find((first) => first.node === node) === lane ? crashes.get(node) : undefined;
-    const stopped = (laneCrashes?.faults ?? []).map((fault) =>
+    const stops = faults.map((fault) =>
       faultBar(fault, `${node} ${readEffect(fault).state}`, widened, record),
     );
-    return { name, bars: [...bars, ...(laneCrashes?.outages ?? []), ...stopped] };
+    return { name, bars: [...marked, ...outages, ...stops] };
   });
   const bars = others.map((fault) => faultBar(fault, labelFault(fault, scene.nodes), widened, record));
   return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
 }
 
-/** The faults that stopped the node in this period, and the other outages that its trace or log records. */
-function findCrashes(
-  node: string,
-  stops: readonly FaultRecord[],
-  period: Period,
-  record: RunRecord,
-): { readonly faults: FaultRecord[]; readonly outages: Bar[] } {
-  const faults = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_PER_LANE);
-  if (record.trace === undefined)
-    return { faults, outages: loggedCrash(node, [period[0], faults.at(0)?.start ?? period[1]], record) };
-  const isUnexplained = ({ from }: Bar): boolean => !faults.some((fault) => isDuring(fault, [from, from]));
-  return {
-    faults,
-    outages: tracedCrashes(node, period, record.trace).filter(isUnexplained).slice(0, CRASHES_PER_LANE),
-  };
+/** Extends the period over the faults that ended before it and over the outages, so that their ends are visible. */
+function widenPeriod(period: Period, faults: readonly FaultRecord[], crashes: readonly Crashes[]): Period {
+  const earlier = faults.map(narrowToHeld).filter(({ end }) => end !== undefined && end <= period[0]);
+  const outageTimes = crashes.flatMap(({ outages }) => outages.flatMap(({ from, to }) => [from, to]));
+  const times = [...period, ...earlier.map(({ start }) => start), ...outageTimes.filter(Number.isFinite)];
+  return periodOf(times) ?? period;
 }
 
-/** The bar of a crash point covers the time in which it was set, and its nodes die at some moment of that time. */
+function findCrashes(node: string, period: Period, record: RunRecord): Crashes {
+  const stopsNode = (fault: FaultRecord): boolean => {
+    const { stops = false, state } = readEffect(fault);
+    return fault.confirmed && stops && state !== undefined && fault.nodes.includes(node);
+  };
+  const faults = record.results.faults
+    .filter((fault) => stopsNode(fault) && isDuring(narrowToHeld(fault), period))
+    .slice(0, CRASHES_PER_LANE);
+  if (record.trace === undefined) {
+    // After the first fault, a restart in the log may belong to that fault, which has a bar already.
+    const beforeFaults: Period = [period[0], faults.at(0)?.start ?? period[1]];
+    return { faults, outages: findCrashInLog(node, beforeFaults, record) };
+  }
+  const isUnexplained = ({ from }: Bar): boolean => !faults.some((fault) => isDuring(fault, [from, from]));
+  const outages = findOutagesInTrace(node, period, record.trace).filter(isUnexplained);
+  return { faults, outages: outages.slice(0, CRASHES_PER_LANE) };
+}
+
+/** A crash point's bar covers the whole time in which it was set, so its label must not say that a node was down. */
 function labelFault(fault: FaultRecord, concerned: readonly string[]): string {
   if (listDeaths(fault).length === 0) return describeFault(fault, concerned);
   return `crash point set on ${formatList(fault.nodes.toSorted())}`;
 }
 
 /** The node's outages that overlap this period. An outage lasts until the node has recovered, and serves again. */
-function tracedCrashes(node: string, [from, to]: Period, trace: Iterable<TraceEntry>): Bar[] {
+function findOutagesInTrace(node: string, [from, to]: Period, trace: Iterable<TraceEntry>): Bar[] {
   const outages: { from: number; to: number }[] = [];
   for (const entry of trace) {
     const ongoing = outages.at(-1)?.to === Infinity ? outages.at(-1) : undefined;
@@ -153,7 +164,7 @@ function tracedCrashes(node: string, [from, to]: Period, trace: Iterable<TraceEn
 }
 
 /** The node's first crash in this period, from its log. The record of a crash point does not say when the node died. */
-function loggedCrash(node: string, [from, to]: Period, record: RunRecord): Bar[] {
+function findCrashInLog(node: string, [from, to]: Period, record: RunRecord): Bar[] {
   const log = ownField(record.logs, node) ?? [];
   const boot = log.find(({ event }) => event === 'started');
   for (const entry of log) {
@@ -172,13 +183,15 @@ function markBar({ from, to = from, label, look }: Mark, record: RunRecord): Bar
   return { from: time(from), to: end, label, look: look ?? 'done' };
 }
 
+/** If `words` are too long or name none of the fault's nodes, the label is the fault's short name. */
 function faultBar(fault: FaultRecord, words: string, [from, to]: Period, { results }: RunRecord): Bar {
   const { start, end = Infinity, nodes } = narrowToHeld(fault);
   const namesNode = nodes.length === 0 || nodes.some((node) => words.includes(node));
   const label = namesNode && words.length <= FAULT_LABEL_MAX ? words : faultName(fault);
   const place = results.faults.indexOf(fault);
+  const isActiveAtStart = start < from && end > from;
   return {
-    from: start < from && end > from ? -Infinity : start,
+    from: isActiveAtStart ? -Infinity : start,
     to: end > to ? Infinity : end,
     label,
     look: 'struck',
@@ -199,26 +212,32 @@ function drawBar(bar: Bar, axis: Axis): Markup {
     >${look === 'wrong' ? '✗ ' : ''}${cut(label, LABEL_MAX)}<span class="visually-hidden"> ${when}</span></span>`;
 }
 
-/** The grid's columns: one for the lanes' names, one for each gap between moments, and one for each event's moment. */
+/**
+ * Maps times to the lines between the grid's columns. The first column has the lanes' names. Then there is one for each
+ * gap between two times, and one for each instant, which is a bar of no length that still needs room for its label.
+ */
 class Axis {
   readonly lastLine: number;
   readonly #times: readonly number[];
-  /** For each time, the lines of the grid before and after its events. */
-  readonly #lines: readonly (readonly [before: number, after: number])[];
+  /** For each of the times, the grid lines on its two sides. They differ only at an instant. */
+  readonly #lines: { readonly left: number; readonly right: number }[] = [];
 
   constructor(bars: readonly Bar[]) {
-    const events = new Set(bars.filter(({ from, to }) => from === to).map(({ from }) => from));
+    const instants = new Set(bars.filter(({ from, to }) => from === to).map(({ from }) => from));
     this.#times = [...new Set(bars.flatMap(({ from, to }) => [from, to]))].sort((a, b) => a - b);
-    let line = 1;
-    this.#lines = this.#times.map((time) => [++line, events.has(time) ? ++line : line]);
-    this.lastLine = line;
+    this.lastLine = 1;
+    for (const time of this.#times) {
+      const left = this.lastLine + 1;
+      this.lastLine = instants.has(time) ? left + 1 : left;
+      this.#lines.push({ left, right: this.lastLine });
+    }
   }
 
-  /** The classes that put an element between these times. */
+  /** The classes that put an element between these times, which must be ends of the bars. */
   place({ from, to }: Pick<Bar, 'from' | 'to'>): string {
-    const [beforeStart, afterStart] = this.#lines[this.#times.indexOf(from)];
-    const [beforeEnd, afterEnd] = this.#lines[this.#times.indexOf(to)];
-    return from === to ? `from-${beforeStart} to-${afterEnd}` : `from-${afterStart} to-${beforeEnd}`;
+    const start = this.#lines[this.#times.indexOf(from)];
+    const end = this.#lines[this.#times.indexOf(to)];
+    return from === to ? `from-${start.left} to-${end.right}` : `from-${start.right} to-${end.left}`;
   }
 
   ruler(): Markup {

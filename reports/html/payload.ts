@@ -120,6 +120,7 @@ export function logLines({ plan, results, logs }: RunRecord): { lines: LogLine[]
 }
 
 function toLine(node: string, entry: LogEntry, startMs: number, lengthMax: number): LogLine {
+  // The table has a column for the node, so the entry's own field would repeat it.
   const { time, level, event, node: _, ...rest } = entry;
   const fields = Object.entries(rest).map(([name, value]) =>
     name === 'text' && typeof value === 'string' ? value : `${name}=${JSON.stringify(value)}`,

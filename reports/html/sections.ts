@@ -34,15 +34,15 @@ const DETAILS_MAX = 20_000;
 export function testedSection(record: ReportedRun): Markup {
   const { plan, results, original } = record;
   const { stopped, notes = [] } = results;
-  const started = buildOriginalModel(record);
+  const { seed, failure } = buildOriginalModel(record);
   const totals = sumOperations(results.counts);
   const { injected, confirmed, masked, settings } = countReportedFaults(record);
   const maskedNote = masked === 0 ? '' : `, ${formatCount(masked)} masked by other faults`;
   const probes = `${formatCount(confirmed)} of them confirmed by a probe${maskedNote}`;
   const audit = buildAuditModel(record);
-  const isOtherSeed = plan.seed !== started.seed;
+  const isOtherSeed = plan.seed !== seed;
   const facts = compact([
-    started.failure !== undefined && ['Name of the failure', started.failure],
+    failure !== undefined && ['Name of the failure', failure],
     ['Target', targetWords(plan)],
     plan.mistake !== undefined && ['Deliberate bug', plan.mistake],
     ['Workload', plan.workload],
@@ -58,7 +58,7 @@ export function testedSection(record: ReportedRun): Markup {
     ['Operations', `${formatCount(totals.all)}: ${outcomeWords(totals).join(', ')}`],
     audit && ['Audit', describeAudit(audit)],
     ['Faults injected', `${formatCount(injected)}, ${probes}${describeFaultSettings(settings)}`],
-    ['Seed', isOtherSeed ? `${started.seed}; shrinking changed it to ${plan.seed}` : started.seed],
+    ['Seed', isOtherSeed ? `${seed}; shrinking changed it to ${plan.seed}` : seed],
     ['Started', plan.started],
     ['Versions', `splitbrain ${plan.versions.splitbrain}, Node ${plan.versions.node}`],
   ]);
@@ -74,18 +74,22 @@ function describeAudit({ fromNs, toNs, calls, repeatCount, result }: AuditModel)
   return `from ${seconds(fromNs)} to ${seconds(toNs)}: ${formatCount(calls.length)} of these operations${outside}`;
 }
 
-/** An interval of 0 marks a recorded scenario. Its clients may replay recorded operations, so no pace is stated. */
-function clientWords({ concurrency, rate, intervalMs, localClients }: RunRecord['plan']): string {
+/** A recorded scenario lists its faults, and so has no interval between them. Its clients may replay operations. */
+function isRecorded({ intervalMs }: RunRecord['plan']): boolean {
+  return intervalMs === 0;
+}
+
+function clientWords(plan: RunRecord['plan']): string {
+  const { concurrency, rate, localClients } = plan;
   const number =
     localClients === true ? `${concurrency}, each partitioned together with its node` : concurrency;
   if (rate !== undefined) return `${number}, ${rate} operations per second in total`;
-  return intervalMs === 0 ? String(number) : `${number}, each as fast as possible`;
+  return isRecorded(plan) ? String(number) : `${number}, each as fast as possible`;
 }
 
-function requestedWords({ nemesis, intervalMs }: RunRecord['plan']): string {
-  if (nemesis === 'none') return 'none';
-  const when = intervalMs === 0 ? 'from a list' : `about every ${formatDuration(intervalMs)}`;
-  return `${nemesis}, ${when}`;
+function requestedWords(plan: RunRecord['plan']): string {
+  if (plan.nemesis === 'none') return 'none';
+  return `${plan.nemesis}, ${isRecorded(plan) ? 'from a list' : `about every ${formatDuration(plan.intervalMs)}`}`;
 }
 
 export function claimsSection({ plan, results }: RunRecord): Markup | undefined {

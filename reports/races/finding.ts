@@ -46,6 +46,7 @@ const FAULTS: Partial<Record<string, FaultWording>> = {
   'reply lost': { heading: 'Reply lost', statementRole: 'lost its reply' },
   killed: { heading: 'Process killed', statementRole: 'the kill cut off' },
 };
+const RACE_HEADINGS = { found: 'At once', expected: 'One after the other' };
 const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
 
 export function findingCard(finding: ShownFinding): Markup {
@@ -102,7 +103,7 @@ function findFault({ statements }: NamedRace): FaultWording | undefined {
 function dataFigures(race: NamedRace): Child {
   const fault = findFault(race);
   const headings =
-    fault === undefined ? ['At once', 'One after the other'] : [fault.heading, 'Without a fault'];
+    fault === undefined ? RACE_HEADINGS : { found: fault.heading, expected: 'Without a fault' };
   return race.rows.map((difference) => rowsTable(difference, headings));
 }
 
@@ -117,10 +118,9 @@ export function withCode(sentence: string): Child {
     .map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`));
 }
 
-/** @param headings the labels of the found rows and of the expected rows */
 function rowsTable(
   { service, table, found, expected, columns }: RowDifference,
-  headings: readonly string[],
+  headings: typeof RACE_HEADINGS,
 ): Markup {
   const allColumns = [...found, ...expected].flatMap((row) => Object.keys(row));
   // The columns that differ come right after the first, so that a wide row shows them without scrolling.
@@ -143,7 +143,7 @@ function rowsTable(
   const isInvariant = service === '';
   const bodies = isInvariant
     ? [body('Found', found)]
-    : [body(headings[0], found), body(headings[1], expected)];
+    : [body(headings.found, found), body(headings.expected, expected)];
   const heads = names.map(
     (name) => markup`<th>${columns.includes(name) ? markup`<mark>≠ ${name}</mark>` : name}</th>`,
   );
@@ -214,7 +214,7 @@ function statementItem(statement: RaceStatement): Markup {
     <code>${text}</code> <small>${details.join(' · ')}</small></li>`;
 }
 
-/** Labels the requests A and B, which tells them apart even if they have the same name or the page is narrow. */
+/** `by` is a position in the finding's requests. Letters tell two requests apart even if they have the same name. */
 function label(by: number | undefined): string {
   return by === undefined ? 'Background' : 'AB'[by];
 }

@@ -92,8 +92,7 @@ function describeFindings(failureCount: number, warningCount: number, hasPassed:
 }
 
 function toShownFinding(group: readonly Race[], number: number): ShownFinding {
-  // `ignore` is suggested only if no request reads any of the group's wrong data. Otherwise it would hide part of a
-  // bug.
+  // `ignore` would hide part of a bug if a request reads any of the group's wrong data.
   const failuresWithData = group.filter(({ severity, rows }) => severity === 'failure' && rows.length > 0);
   const mayIgnore = failuresWithData.every(({ ignore }) => ignore !== undefined);
   const [first, ...followers] = group.map(({ ignore, ...race }): NamedRace => ({
@@ -107,13 +106,14 @@ function toShownFinding(group: readonly Race[], number: number): ShownFinding {
     ),
   );
   const pairs = group.flatMap((race) => race.pairs).filter(({ length }) => length > 0);
+  const pairsByMembers = new Map(pairs.map((pair) => [JSON.stringify(pair.toSorted()), pair]));
   return {
     ...first,
     number,
     place: findPlace(first),
     followers,
     exceptions: [...new Set(exceptions)],
-    pairs: [...new Map(pairs.map((pair) => [JSON.stringify(pair.toSorted()), pair])).values()],
+    pairs: [...pairsByMembers.values()],
   };
 }
 
@@ -124,7 +124,7 @@ export function formatIgnore({ ignore }: ShownFinding): string {
   return ignore === undefined ? '' : `ignore: ['${ignore.replaceAll(/['\\]/g, '\\$&')}']`;
 }
 
-/** What the reports in plain text say after a finding's sentence, one line each. */
+/** What the reports in plain text say after a finding's sentence, one line each. `shorten` limits the followers. */
 export function listRemarks(
   finding: ShownFinding,
   shorten = (lines: readonly string[]): readonly string[] => lines,

@@ -34,18 +34,18 @@ export function listRaceParts(search: ShownSearch, width: number): Part[] {
   const excused = failures.length === 0 ? listExcused(search) : [];
   const toItems = (texts: readonly string[]): Item[] =>
     [...new Set(texts)].map((text) => [wrap(text, width, 1), wrap(text, width, 8)]);
-  const unknownLinesMin = failures.length > 0 ? 2 : 8;
+  const unknownSize = { most: Infinity, least: failures.length > 0 ? 2 : 8 };
   return [
-    { label: '', lines: () => wrap(reason, width, 4), size: [4, 4] },
-    listPart('Failure', failures, [Infinity, 6]),
-    listPart('Warning', warnings, [Infinity, 3]),
-    listPart('Problem', toItems(problems.map(formatProblem)), [6, 2]),
-    listPart('Unknown', toItems(unknownReasons.map(({ sentence }) => sentence)), [Infinity, unknownLinesMin]),
-    { label: 'Tried', lines: () => wrap(tried, width, 2), size: [2, 2] },
+    { label: '', lines: () => wrap(reason, width, 4), size: { most: 4, least: 4 } },
+    listPart('Failure', failures, { most: Infinity, least: 6 }),
+    listPart('Warning', warnings, { most: Infinity, least: 3 }),
+    listPart('Problem', toItems(problems.map(formatProblem)), { most: 6, least: 2 }),
+    listPart('Unknown', toItems(unknownReasons.map(({ sentence }) => sentence)), unknownSize),
+    { label: 'Tried', lines: () => wrap(tried, width, 2), size: { most: 2, least: 2 } },
     omittedPart('Ignored', `${plural(ignored.length, 'name')} in the target's ignore`, ignored, width),
     omittedPart('Excused', `differences in ${plural(excused.length, 'table')}`, excused, width),
     omittedPart('Noise', `${plural(noise.length, 'column')} not compared`, noise, width),
-    listPart('Note', toItems(notes), [6, 1]),
+    listPart('Note', toItems(notes), { most: 6, least: 1 }),
   ];
 }
 
@@ -129,5 +129,5 @@ function omittedPart(label: string, head: string, names: readonly string[], widt
       ? whole
       : wrap(`${head}, listed in the report: ${names.join(', ')}`, width, linesMax);
   };
-  return { label, lines, size: [4, 1] };
+  return { label, lines, size: { most: 4, least: 1 } };
 }

@@ -54,10 +54,11 @@ export function gateSummary(
   const entryNotes = listEntryNotes(gate, brief);
   const noteLinesMax = findings.length > 0 ? NOTE_LINES.least : NOTE_LINES.most;
   const hasMissedFailover = gate.entries.some(({ leaderChanges }) => leaderChanges === 0);
-  const linesWith = (failures: readonly string[]): string[] => [
+  const above = [
     ...headLines(gate.valid, wrap(gate.headline, room, 6), options.colour),
     ...listFirst(gate.problems, ITEMS_MAX, 'problem', (problem) => paragraph('Shards', problem)),
-    ...failures,
+  ];
+  const below = [
     ...listFirst(unsuccessful, ITEMS_MAX, 'unsuccessful entry', ({ name, state, words, command }) => [
       ...paragraph(ENTRY_STATES[state].word, `${name}: ${words}`),
       ...unwrappedLines([command]),
@@ -70,17 +71,20 @@ export function gateSummary(
     ...paragraph('Seeds', gate.origin, 2),
     ...labelled('Report', options.page && printable(options.page)),
   ];
+  const freeLines = LIST_LINES.screen - above.length - below.length;
+  return [...above, ...failureLines(findings, freeLines, room), ...below].join('\n');
+}
+
+function failureLines(findings: readonly GateFinding[], freeLines: number, room: number): string[] {
   // Only searches with `--keep-going` know the faults of a finding. Their list shows as many findings as fit.
-  if (findings.length > 1 && findings.some(({ faults }) => faults !== undefined)) {
-    const linesMax = Math.max(LIST_LINES.least, LIST_LINES.screen - linesWith([]).length);
-    return linesWith(fitList(findings.map(toListItem), linesMax, room)).join('\n');
-  }
-  return linesWith([
-    ...listFirst(findings, FINDINGS_MAX, 'failure', (finding) =>
-      findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
-    ),
-    ...findings.slice(0, 1).flatMap(({ repro, command }) => (repro && command ? debugLines(command) : [])),
-  ]).join('\n');
+  if (findings.length > 1 && findings.some(({ faults }) => faults !== undefined))
+    return fitList(findings.map(toListItem), Math.max(LIST_LINES.least, freeLines), room);
+  const codeLines = findings.length > 1 ? 1 : CODE_LINES;
+  const { repro, command } = findings.at(0) ?? {};
+  return [
+    ...listFirst(findings, FINDINGS_MAX, 'failure', (finding) => findingBlock(finding, room, codeLines)),
+    ...(repro && command ? debugLines(command) : []),
+  ];
 }
 
 function toListItem(finding: GateFinding): ListItem {
@@ -92,6 +96,7 @@ function toListItem(finding: GateFinding): ListItem {
     faults === undefined ? '' : describeNeeds(faults),
     `repro: ${describeShrunk(finding) ?? 'not shrunk'}`,
     note,
+    // The list shows the followers as symptoms, so this only adds the findings that may be the same bug.
     ...describeFollowers({ ...finding, followers: [] }),
   ];
   const symptoms = finding.followers?.map((follower) => follower.name ?? follower.failure) ?? [];
@@ -145,10 +150,8 @@ function listFirst<T>(
   format: (item: T) => string[],
 ): string[] {
   const more = plural(items.length - most, `more ${noun}`, `more ${noun.replace(/y$/, 'ie')}s`);
-  return [
-    ...items.slice(0, most).flatMap(format),
-    ...(items.length > most ? labelled('', [`… and ${more}`]) : []),
-  ];
+  const lines = items.slice(0, most).flatMap(format);
+  return items.length > most ? [...lines, ...labelled('', [`… and ${more}`])] : lines;
 }
 
 function findingBlock(finding: GateFinding, room: number, codeLines: number): string[] {

@@ -1,6 +1,7 @@
 /**
  * The runs of the suite page: their filters, their links, and the cells that count them. The static page and its
  * script share this file, so a filter counts a cell again by the same rules. It imports nothing that a browser lacks.
+ * `served` is true for a page from `splitbrain serve`, and false for a file, whose links are relative paths.
  */
 import { type RunKindMark, findRunTraits } from '../../harness/history/external/run-traits.ts';
 import { sum } from '../../harness/base/collections.ts';
@@ -95,9 +96,7 @@ export function readFilter(query: URLSearchParams): Filter {
 }
 
 export function filterLink(filter: Filter): string {
-  const fields = Object.entries(filter).flatMap(([name, value]) =>
-    value === undefined ? [] : [[name, value]],
-  );
+  const fields = Object.entries(filter).filter((field): field is [string, string] => field[1] !== undefined);
   return `?${new URLSearchParams(fields).toString()}#runs`;
 }
 

@@ -39,7 +39,8 @@ import {
   filterByFamily,
   type SuiteRun,
 } from './runs.ts';
-import { buildHeadline, originWords, splitFamilies, toState, type Suite } from './suite.ts';
+import { buildHeadline } from './headline.ts';
+import { originWords, splitFamilies, toState, type Suite } from './suite.ts';
 import { banner, factList, type View } from './view.ts';
 
 const FIRST_PAGES = 6;
@@ -85,13 +86,13 @@ function entriesSection({ entries, problems, notes }: Gate): Markup {
   };
   const asExpected = entries.filter(({ state }) => state === 'caught' || state === 'passed');
   const others = entries.filter((entry) => !asExpected.includes(entry));
-  const fineTable = asExpected.length === 0 ? '' : table('Entries with the expected result', asExpected);
+  const expectedTable = asExpected.length === 0 ? '' : table('Entries with the expected result', asExpected);
   return section('entries', 'Entries', [
     problems.map((problem) => markup`<p class="alert">${problem}</p>`),
     others.length === 0 ? '' : table('Entries that need attention', others),
     others.length === 0 || asExpected.length === 0
-      ? fineTable
-      : fold(`${plural(asExpected.length, 'entry', 'entries')} as expected`, fineTable),
+      ? expectedTable
+      : fold(`${plural(asExpected.length, 'entry', 'entries')} as expected`, expectedTable),
     foldNotes(notes),
   ]);
 }
@@ -142,14 +143,15 @@ function filterForm(): Markup {
     <a href="?" id="clear" hidden>Clear filters</a></div>`;
 }
 
-function failuresSection({ failures, suites = [] }: Suite, served: boolean): Markup {
+function failuresSection(suite: Suite, served: boolean): Markup {
+  const { failures } = suite;
   if (failures.length === 0) return markup``;
   const current = failures.filter(({ isEarlier }) => !isEarlier);
   const open = current.filter((failure) => !isExcused(failure));
   const excused = current.filter(isExcused);
   const earlier = failures.filter(({ isEarlier }) => isEarlier);
   const draw = (group: Suite['failures']): Child =>
-    group.map((failure) => failureItem(failure, suites.length > 0, served));
+    group.map((failure) => failureItem(failure, suite, served));
   const folded = (group: Suite['failures'], noun: string): Child =>
     group.length === 0 ? '' : fold(plural(group.length, noun), draw(group));
   const content = markup`<p class="hint" id="failures-shown"></p>${draw(open)}
@@ -158,23 +160,23 @@ function failuresSection({ failures, suites = [] }: Suite, served: boolean): Mar
   return section('failures', 'Failures', content);
 }
 
-function failureItem(failure: Suite['failures'][number], hasSuites: boolean, served: boolean): Markup {
+function failureItem(failure: Suite['failures'][number], { suites = [] }: Suite, served: boolean): Markup {
   const { name, count, first, example, isNew, status, size, novelty, command } = failure;
   const { claim, sentence, cause = [], event } = failure;
-  const suite = hasSuites ? (first.suite ?? NO_SUITE) : undefined;
+  const suite = suites.length > 0 ? (first.suite ?? NO_SUITE) : undefined;
   const runs = filterLink({ target: first.target, failure: name, status, suite });
   const style = isExcused(failure) ? 'excused' : 'fail';
   const newMark = isNew ? 'new' : undefined;
   const mark = isExcused(failure) ? status : newMark;
   const file = markup`<a href="${fileLink(example.path, 'repro.json', served)}">repro.json</a>`;
-  const place = example.repro && [example.repro.stored ? file : 'in the report', ': '];
+  const reproPlace = example.repro && [example.repro.stored ? file : 'in the report', ': '];
   const facts = factList({
     Code: failure.place && markup`<code>${placeWords(failure.place)}</code>`,
     Faults: failure.needs,
     'Seen in': markup`<a href="${runs}">${plural(count, 'run')}</a>`,
     Share: failure.shares?.join(' '),
     First: markup`<a href="${reportLink(first, served)}">${originWords(first)}</a>`,
-    'Smallest repro': [place, size],
+    'Smallest repro': [reproPlace, size],
     New: novelty,
     Repeat: command && markup`<code>${command}</code>`,
   });

@@ -1,7 +1,7 @@
 /**
- * The model of a suite, or of a whole store: its runs, its distinct failures and its verdict. The failures of a suite
+ * The model of a suite, or of a whole store: its runs and its distinct failures. The failures of a suite
  * are the findings of its gate. Other runs fail in the same way if target, variant and name of the failure are equal.
- * The faults are no part of that: each seed picks others, and one bug would be listed once for each seed.
+ * Faults are not compared: each seed picks others, so one bug would be listed once for each seed.
  */
 import { type RunKindMark, findRunTraits } from '../../harness/history/external/run-traits.ts';
 import { describeFollowers, describeNeeds, listCauses } from '../findings/finding.ts';
@@ -13,16 +13,12 @@ import type { TestPlan } from '../../harness/store/results.ts';
 import { type RunModel, type RunSize, describeRunSize } from '../../harness/store/run-model.ts';
 import type { Gate, GateFinding, Telling } from '../../harness/suite/gate.ts';
 import { plural } from '../../harness/base/words.ts';
-import { compact } from '../compact.ts';
 import {
   type RunFailure,
   type SuiteRun,
   NO_FAULTS,
-  SIGNS,
   groupByTarget,
   describeSeed,
-  isExcused,
-  tallyRuns,
   filterByFamily,
 } from './runs.ts';
 
@@ -97,10 +93,9 @@ export function targetLabel(name: string, variant: string | undefined): string {
   return variant === undefined ? name : `${name} / ${variant}`;
 }
 
-export function planFacts(
-  plan: TestPlan,
-): Pick<ListedRun, 'target' | 'variant' | 'mistake' | 'started' | 'seed' | 'runtime' | 'commit'> &
-  RunKindMark {
+type PlanField = 'target' | 'variant' | 'mistake' | 'started' | 'seed' | 'runtime' | 'commit';
+
+export function planFacts(plan: TestPlan): Pick<ListedRun, PlanField> & RunKindMark {
   const { targetName, variant, mistake, started, seed, runtime, checkout } = plan;
   return {
     target: targetLabel(targetName, variant),
@@ -122,12 +117,13 @@ export function resultFacts(
   model: RunModel,
 ): Pick<ListedRun, 'state' | 'sentence' | 'isSentenceShrunk' | 'families' | 'failures' | 'shrunk'> {
   const { valid, failure = 'no problem named', sentence, isSentenceShrunk, faults, shrunk } = model;
-  const isQuiet = [...faults.byFamily.keys()].every((family) => family === PROGRESS);
+  // The progress check is recorded as a fault, even in a run for which no fault was requested.
+  const hasNoFaults = [...faults.byFamily.keys()].every((family) => family === PROGRESS);
   return {
     state: toState(valid),
     sentence,
     isSentenceShrunk,
-    families: isQuiet ? [NO_FAULTS] : faults.families,
+    families: hasNoFaults ? [NO_FAULTS] : faults.families,
     failures: valid === false ? [{ name: failure }] : undefined,
     shrunk,
   };
@@ -143,16 +139,43 @@ export function splitFamilies({ runs, families }: Suite): Record<'tested' | 'unt
   return { tested, untested: families.filter((family) => family !== NO_FAULTS && !tested.includes(family)) };
 }
 
-/** Says whether a failure of this target is new. Any of the names may stand for it. */
+type Age = Pick<DistinctFailure, 'isNew' | 'novelty'>;
+type HasFailure = (run: SuiteRun) => boolean;
+
+/** Says whether a failure of this target is new. `names` are all the names under which runs may list the failure. */
 export type AgeRule = (target: string, names: readonly string[]) => Age;
 
-/** `runs` come newest first. */
+/** Compares with the runs of `baseline`, or else with the `runs` of earlier commits. `runs` come newest first. */
 export function createAgeRule(runs: readonly SuiteRun[], baseline?: readonly SuiteRun[]): AgeRule {
-  const targets = groupByTarget((baseline ?? runs).filter(isDecided));
+  const byTarget = groupByTarget(
+    (baseline ?? runs).filter(({ state }) => state === 'pass' || state === 'fail'),
+  );
   return (target, names) => {
     const hasFailure: HasFailure = ({ failures = [] }) => failures.some(({ name }) => names.includes(name));
-    return (baseline ? compareWithBaseline : compareAcrossCommits)(hasFailure, targets.get(target) ?? []);
+    const targetRuns = byTarget.get(target) ?? [];
+    if (baseline === undefined) return compareAcrossCommits(hasFailure, targetRuns);
+    return compareWithEarlier(hasFailure, targetRuns, 'in the baseline');
   };
+}
+
+function compareWithEarlier(hasFailure: HasFailure, earlier: readonly SuiteRun[], where: string): Age {
+  if (earlier.length === 0)
+    return { isNew: false, novelty: `unknown: the target has no passed or failed run ${where}` };
+  if (earlier.some(hasFailure)) return { isNew: false, novelty: `no: seen ${where}` };
+  return { isNew: true, novelty: `yes: not seen in ${plural(earlier.length, 'run')} ${where}` };
+}
+
+/** The current commit is that of the target's newest run; all others are the baseline. */
+function compareAcrossCommits(hasFailure: HasFailure, targetRuns: readonly SuiteRun[]): Age {
+  const firstFailed = targetRuns.findLast(hasFailure);
+  if (firstFailed?.commit === undefined)
+    return { isNew: false, novelty: 'unknown: its first run names no commit' };
+  const runs = targetRuns.filter(({ commit }) => commit !== undefined);
+  const newest = runs[0].commit;
+  const earlier = runs.filter(({ commit }) => commit !== newest);
+  const age = compareWithEarlier(hasFailure, earlier, 'at an earlier commit');
+  const persists = runs.some((run) => run.commit === newest && hasFailure(run));
+  return persists ? age : { ...age, novelty: `${age.novelty}, and not at the newest` };
 }
 
 /**
@@ -169,9 +192,10 @@ export function distinctFailures(runs: readonly ListedRun[], findAge: AgeRule): 
       return { name, count: failedRuns.length, first, example, size, ...findAge(target, [name]) };
     }),
   );
-  const rank = ({ first, isNew }: DistinctFailure): number =>
-    (first.mistake === undefined ? 0 : 2) + (isNew ? 0 : 1);
-  return failures.sort((left, right) => rank(left) - rank(right));
+  const isDeliberate = ({ first }: DistinctFailure): boolean => first.mistake !== undefined;
+  return failures.sort(
+    (a, b) => Number(isDeliberate(a)) - Number(isDeliberate(b)) || Number(b.isNew) - Number(a.isNew),
+  );
 }
 
 /** The name and the status under which all pages list a finding and its runs. */
@@ -191,10 +215,9 @@ export function gateFailures(
     const { claim, sentence, cause, event, place, faults, status, note, shares, command } = finding;
     const { first, example } = examples[gate.findings.indexOf(finding)];
     const label = labelFinding(finding);
-    const age =
-      status === 'failed' && note === ''
-        ? findAge?.(example.target, [label.name, finding.failure])
-        : undefined;
+    // A gate that has rerun the failure on a base commit gives it another status, or a note.
+    const isUnrated = status === 'failed' && note === '';
+    const age = isUnrated ? findAge?.(example.target, [label.name, finding.failure]) : undefined;
     return {
       claim,
       sentence,
@@ -209,24 +232,21 @@ export function gateFailures(
       first,
       example,
       size: describeShrunk(finding) ?? reproWords(example),
-      isNew: status === 'new',
-      novelty: note || (status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit'),
-      ...age,
+      ...(age ?? readAge(finding)),
       command,
     };
   });
 }
 
-/** The size of the finding's shrunk run. The journal's numbers stand in for a run that cannot be read. */
-export function describeShrunk({ shrunkSize, shrunk }: GateFinding): string | undefined {
-  return (
-    shrunkSize ??
-    (shrunk && describeRunSize({ ...shrunk, faults: { injected: shrunk.faults, settings: [] } }))
-  );
+function readAge({ status, note }: GateFinding): Age {
+  const withoutNote = status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit';
+  return { isNew: status === 'new', novelty: note || withoutNote };
 }
 
-function isDecided({ state }: SuiteRun): boolean {
-  return state === 'pass' || state === 'fail';
+/** The size of the finding's shrunk run. The journal's numbers stand in for a run that cannot be read. */
+export function describeShrunk({ shrunkSize, shrunk }: GateFinding): string | undefined {
+  if (shrunkSize !== undefined || shrunk === undefined) return shrunkSize;
+  return describeRunSize({ ...shrunk, faults: { injected: shrunk.faults, settings: [] } });
 }
 
 /** For sorting. A repro that was not shrunk is larger than all shrunk ones, and a missing repro is larger still. */
@@ -235,80 +255,10 @@ function reproSize({ repro, shrunk }: ListedRun): number {
   return repro === undefined ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER;
 }
 
-type Age = Pick<DistinctFailure, 'isNew' | 'novelty'>;
-type HasFailure = (run: SuiteRun) => boolean;
-
-function compareWithBaseline(
-  hasFailure: HasFailure,
-  earlier: readonly SuiteRun[],
-  where = 'in the baseline',
-): Age {
-  if (earlier.length === 0)
-    return { isNew: false, novelty: `unknown: the target has no passed or failed run ${where}` };
-  if (earlier.some(hasFailure)) return { isNew: false, novelty: `no: seen ${where}` };
-  return { isNew: true, novelty: `yes: not seen in ${plural(earlier.length, 'run')} ${where}` };
-}
-
-/** The current commit is that of the target's newest run; all others are the baseline. */
-function compareAcrossCommits(hasFailure: HasFailure, targetRuns: readonly SuiteRun[]): Age {
-  if (targetRuns.findLast(hasFailure)?.commit === undefined) {
-    return { isNew: false, novelty: 'unknown: its first run names no commit' };
-  }
-  const runs = targetRuns.filter(({ commit }) => commit !== undefined);
-  const newest = runs[0].commit;
-  const earlier = runs.filter(({ commit }) => commit !== newest);
-  const age = compareWithBaseline(hasFailure, earlier, 'at an earlier commit');
-  const persists = runs.some((run) => run.commit === newest && hasFailure(run));
-  return persists ? age : { ...age, novelty: `${age.novelty}, and not at the newest` };
-}
-
 /** Whether a run outside the suites counts for the verdict of its store. A suite replaces the runs before it. */
 export function isLater(run: SuiteRun, suites: readonly ListedSuite[]): boolean {
   const isTest = run.suite === undefined && run.state !== 'other';
   return isTest && (suites.length === 0 || run.started === '' || run.started > suites[0].started);
-}
-
-/** The verdict, and a sentence. A store passes only if its suites and all later runs have passed. */
-export function buildHeadline({ runs, failures, gate, suites = [] }: Suite): {
-  state: SuiteRun['state'];
-  counts: string;
-  found: string;
-} {
-  const current = suites.filter(({ isEarlier }) => !isEarlier);
-  const ids = new Set(current.map(({ id }) => id));
-  const later = runs.filter((run) => isLater(run, suites));
-  const outsideCurrentSuites = runs.filter(({ state, suite = '' }) => state !== 'other' && !ids.has(suite));
-  const earlier = outsideCurrentSuites.length - later.length;
-  const remark =
-    suites.length === 0 || earlier === 0 ? '' : ` The tables also have ${plural(earlier, 'earlier run')}.`;
-  if (gate !== undefined)
-    return {
-      state: toState(gate.valid),
-      counts: gate.headline,
-      found: `${gate.effort} ${gate.origin}${remark}`,
-    };
-  const suiteStates = current.map((suite) => ({ state: toState(suite.gate.valid) }));
-  const tallies = [
-    tallyRuns(suiteStates, 'suite'),
-    tallyRuns(later, suites.length === 0 ? 'run' : 'later run'),
-  ].filter(({ state }) => state !== 'untested');
-  const state = (Object.keys(SIGNS) as (keyof typeof SIGNS)[]).find((candidate) =>
-    tallies.some((tally) => tally.state === candidate),
-  );
-  if (state === undefined) return { state: 'unknown', counts: 'No test has run yet', found: '' };
-  const open = failures.filter((failure) => !isExcused(failure) && !failure.isEarlier);
-  const newCount = open.filter(({ isNew }) => isNew).length;
-  const deliberateCount = open.filter(({ first }) => first.mistake !== undefined).length;
-  const found = compact([
-    plural(open.length, 'distinct failure'),
-    newCount > 0 && `${newCount} new`,
-    deliberateCount > 0 && `${deliberateCount} in variants with deliberate bugs`,
-  ]);
-  return {
-    state,
-    counts: tallies.map(({ words }) => words).join('; '),
-    found: `${found.join(', ')}.${remark}`,
-  };
 }
 
 /** `seed 7, commit 6287a86f00`. */

@@ -17,7 +17,8 @@ import {
   filterByFamily,
   type SuiteRun,
 } from './runs.ts';
-import { buildHeadline, originWords, splitFamilies, type Suite } from './suite.ts';
+import { buildHeadline } from './headline.ts';
+import { originWords, splitFamilies, type Suite } from './suite.ts';
 import { SIGNATURE } from './view.ts';
 
 const LIST_ITEMS_MAX = 20;

@@ -96,3 +96,9 @@ export function wrap(text: string, room: number, linesMax: number): string[] {
 export function plain(text: string): string {
   return printable(text.replaceAll(/\p{Cc}/gu, ' '));
 }
+
+/** If there are too many lines, the last one counts those that are left out. */
+export function capLines(lines: readonly string[], linesMax: number): string[] {
+  if (lines.length <= linesMax) return [...lines];
+  return [...lines.slice(0, linesMax - 1), `… and ${lines.length - linesMax + 1} more`];
+}

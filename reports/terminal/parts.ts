@@ -2,9 +2,7 @@
 import { isJsonObject } from '../../harness/base/json.ts';
 import { formatDuration, NANOS_PER_SECOND, NANOS_PER_MS } from '../../harness/base/time.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
-import type { Validity } from '../../harness/history/checker.ts';
 import { placeLines } from '../../harness/history/code-place.ts';
-import { judgedWords } from '../../harness/history/examined.ts';
 import { ASSERTIONS } from '../../harness/history/assertions.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { type RunResults, countLeaderChanges } from '../../harness/store/results.ts';
@@ -25,7 +23,6 @@ import {
   findCode,
 } from '../story.ts';
 import {
-  claimsInOrder,
   claimWords,
   cut,
   describeCounts,
@@ -38,18 +35,21 @@ import { compact } from '../compact.ts';
 import { formatExchanges } from './exchange-lines.ts';
 import { formatProofTable } from '../proof-table.ts';
 import { NOT_COVERED, limitLines, listUnusualNotes } from './limits.ts';
-import { noteLines, paint, plain, wrap } from './layout.ts';
+import { capLines, noteLines, plain, wrap } from './layout.ts';
+import { claimLines, evidenceLines } from './claim-lines.ts';
 
 export interface Part {
   readonly label: string;
-  readonly lines: (most: number) => string[];
+  /** Formats the part in at most `most` lines of `room` columns. A part without lines is left out, with its label. */
+  readonly lines: (most: number, room: number) => string[];
   /** Its number of lines when there is room, and when the screen is full. */
-  readonly size: readonly [most: number, least: number];
+  readonly size: { readonly most: number; readonly least: number };
 }
 
 interface Subject {
   readonly record: RunRecord;
   readonly model: RunModel;
+  /** Undefined unless the run has failed, and a problem explains why. */
   readonly failure: Story | undefined;
   /** The target and its setup, in words. */
   readonly run: string;
@@ -60,13 +60,9 @@ interface Subject {
 /** The label of the sentence about a failure, if that is about the shrunk run. */
 export const SHRUNK_RUN = 'Shrunk run';
 const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --runs 10.";
-const CLAIMS_MAX = 4;
-const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
-const VERDICT_WIDTH = 11;
 
 /** A pass says what held under which faults, and has one line for its limits. */
 function listPassParts({ record: { plan, results }, model, room, colour }: Subject): Part[] {
-  const text = textPartsFor(room);
   const { claims, notes } = results;
   const limits = {
     claims: claims.filter((claim) => !claimWords(claim).decides).map(({ property }) => property),
@@ -74,98 +70,105 @@ function listPassParts({ record: { plan, results }, model, room, colour }: Subje
     notes,
   };
   return [
-    text('', plan.mistake === undefined ? '' : BUG_NOT_FOUND, 2, 2),
-    { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [7, 2] },
-    text('Latency', latencyWords(results), 2, 1),
-    text('Faults', summarizeFaults(model, results), 3, 2),
-    notesPart({ ...results, notes: listUnusualNotes(notes) }, room),
-    { label: NOT_COVERED, lines: () => limitLines(limits, room), size: [2, 2] },
+    part('', plan.mistake === undefined ? '' : BUG_NOT_FOUND, { most: 2, least: 2 }),
+    part('Claims', (most) => evidenceLines(results, room, most, colour), { most: 7, least: 2 }),
+    part('Latency', latencyWords(results), { most: 2, least: 1 }),
+    part('Faults', summarizeFaults(model, results), { most: 3, least: 2 }),
+    notesPart({ ...results, notes: listUnusualNotes(notes) }),
+    part(NOT_COVERED, () => limitLines(limits, room), { most: 2, least: 2 }),
   ];
 }
 
-/** A failure shows one violation and its proof. An unknown run shows why, and the evidence for each claim. */
 export function listBriefParts(subject: Subject): Part[] {
-  const { record, model, failure, run, room, colour } = subject;
-  const { results } = record;
-  if (results.valid === true) return listPassParts(subject);
-  const text = textPartsFor(room);
-  if (failure !== undefined)
-    return [
-      text(labelStory(model), describeFailure(failure), 4, 2),
-      text('Client', failure.problem.clientHint ?? '', 4, 3),
-      { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
-      requestPart(failure, room),
-      codePart(failure, room),
-      text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
-      text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
-      text('Crash', failure.group.foundBy === 'log-patterns' ? '' : describeCrash(failure.run), 3, 1),
-      text('Also', describeOtherViolations(failure), 2, 1),
-      text('Run', `${nameRun(failure, run)}; ${describeCounts(model)}`, 3, 0),
-      namePart(model),
-      notesPart(results, room),
-    ];
+  if (subject.record.results.valid === true) return listPassParts(subject);
+  if (subject.failure === undefined) return listUnknownParts(subject);
+  return listFailureParts(subject.failure, subject);
+}
+
+/** A failure shows one violation and its proof. */
+function listFailureParts(failure: Story, { record, model, run, room }: Subject): Part[] {
   return [
-    text('', results.summary, 6, 2),
+    part(labelStory(model), describeFailure(failure), { most: 4, least: 2 }),
+    part('Client', failure.problem.clientHint, { most: 4, least: 3 }),
+    part('Evidence', (most) => formatProofTable(failure.scene, room, most), { most: 6, least: 4 }),
+    requestPart(failure),
+    codePart(failure, room),
+    part(labelCause(failure), failure.cause.join(' '), { most: 6, least: 2 }),
+    part('Event', describeDecidingEvent(failure).at(0), { most: 3, least: 0 }),
+    part('Crash', describeCrash(record, failure), { most: 3, least: 1 }),
+    part('Also', describeOtherViolations(failure), { most: 2, least: 1 }),
+    part('Run', `${nameRun(failure, run)}; ${describeCounts(model)}`, { most: 3, least: 0 }),
     namePart(model),
-    { label: 'Problem', lines: (most) => problemLines(record, '', room, most), size: [7, 2] },
-    { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [12, 2] },
-    ...openClaimsParts(results, room),
-    text('Errors', frequentErrors(results), 2, 1),
-    text('Latency', latencyWords(results), 2, 1),
-    text('Faults', summarizeFaults(model, results), 3, 2),
-    notesPart(results, room),
+    notesPart(record.results),
   ];
 }
 
+/** An unknown run shows why, and the evidence for each claim. So does a failed run whose check names no problem. */
+function listUnknownParts({ record, model, room, colour }: Subject): Part[] {
+  const { results } = record;
+  return [
+    part('', results.summary, { most: 6, least: 2 }),
+    namePart(model),
+    part('Problem', (most) => problemLines(record, '', room, most), { most: 7, least: 2 }),
+    part('Claims', (most) => evidenceLines(results, room, most, colour), { most: 12, least: 2 }),
+    ...openClaimsParts(results, room),
+    part('Errors', frequentErrors(results), { most: 2, least: 1 }),
+    part('Latency', latencyWords(results), { most: 2, least: 1 }),
+    part('Faults', summarizeFaults(model, results), { most: 3, least: 2 }),
+    notesPart(results),
+  ];
+}
+
+/** The parts for `--verbose`, whatever the verdict. */
 export function listDetailedParts({ record, model, failure, run, room, colour }: Subject): Part[] {
   const { results } = record;
   const { stopped } = results;
-  const text = textPartsFor(room);
   const hasFailed = results.valid === false;
   // The sentence about a broken invariant has its name and its time already.
   const isStopInSentence = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
-  const showsCrash = hasFailed && failure?.group.foundBy !== 'log-patterns';
+  const stop = stopped === undefined || isStopInSentence ? '' : stoppedWords(stopped);
   const lead = failure?.run.original === undefined ? '' : 'In the original run: ';
   const certain = failure?.diagnosis?.certain;
-  const event = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
+  const eventSentences = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
   return [
     failure === undefined
-      ? text('', results.summary, 4, 1)
-      : text(labelStory(model), describeFailure(failure), 4, 1),
-    text('Client', failure?.problem.clientHint ?? '', 4, 2),
-    requestPart(failure, room),
+      ? part('', results.summary, { most: 4, least: 1 })
+      : part(labelStory(model), describeFailure(failure), { most: 4, least: 1 }),
+    part('Client', failure?.problem.clientHint, { most: 4, least: 2 }),
+    requestPart(failure),
     codePart(failure, room),
-    text(failure?.isProved === true ? 'Cause' : 'At the time', failure?.cause.join(' ') ?? '', 6, 1),
-    text('Event', event.join(' '), 4, 2),
-    text('Crash', showsCrash ? describeCrash(failure?.run ?? record) : '', 3, 1),
-    { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
-    text('Also', failure ? describeOtherViolations(failure) : '', 2, 1),
-    text('Run', failure === undefined ? '' : nameRun(failure, run), 2, 0),
+    part(labelCause(failure), failure?.cause.join(' '), { most: 6, least: 1 }),
+    part('Event', eventSentences.join(' '), { most: 4, least: 2 }),
+    part('Crash', hasFailed ? describeCrash(record, failure) : '', { most: 3, least: 1 }),
+    part('Problem', (most) => problemLines(record, lead, room, most), { most: 6, least: 1 }),
+    part('Also', failure && describeOtherViolations(failure), { most: 2, least: 1 }),
+    part('Run', failure && nameRun(failure, run), { most: 2, least: 0 }),
     namePart(model),
-    { label: 'Claims', lines: (most) => claimLines(results, room, most, colour), size: [CLAIMS_MAX, 2] },
+    part('Claims', (most) => claimLines(results, room, most, colour), { most: 4, least: 2 }),
     // After a failure, the story needs the space.
     ...(hasFailed ? [] : openClaimsParts(results, room)),
-    text('Checked', results.valid === true ? describeExamined(results) : '', 3, 1),
-    text('Available', hasFailed ? '' : describeService(record), 2, 2),
-    { label: 'Operations', lines: (most) => operationLines(model, results, room, most), size: [5, 1] },
-    text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
-    text('Stopped', stopped === undefined || isStopInSentence ? '' : stoppedWords(stopped), 2, 1),
-    text('Latency', latencyWords(results), 2, 1),
-    notesPart(results, room),
-    text('Faults', detailFaults(model, results), 2, 1),
+    part('Checked', results.valid === true ? describeExamined(results) : '', { most: 3, least: 1 }),
+    part('Available', hasFailed ? '' : describeService(record), { most: 2, least: 2 }),
+    part('Operations', (most) => operationLines(model, results, room, most), { most: 5, least: 1 }),
+    part('Errors', hasFailed ? '' : frequentErrors(results), { most: 2, least: 1 }),
+    part('Stopped', stop, { most: 2, least: 1 }),
+    part('Latency', latencyWords(results), { most: 2, least: 1 }),
+    notesPart(results),
+    part('Faults', detailFaults(model, results), { most: 2, least: 1 }),
   ];
 }
 
 const labelStory = ({ isSentenceShrunk }: RunModel): string => (isSentenceShrunk ? SHRUNK_RUN : '');
+const labelCause = (story: Story | undefined): string => (story?.isProved ? 'Cause' : 'At the time');
 const describeFailure = ({ sentence, mismatch = '' }: Story): string => `${sentence} ${mismatch}`;
 
 /** Users copy the name, so it stays on one line. */
 function namePart({ failure }: RunModel): Part {
-  return { label: 'Name', lines: (most) => compact([failure]).map(plain).slice(0, most), size: [1, 0] };
+  return part('Name', (most) => compact([failure]).map(plain).slice(0, most), { most: 1, least: 0 });
 }
 
-/** What precedes the counts beside the story of a shrunk run. */
-const markOriginal = ({ isSentenceShrunk }: RunModel): string =>
+/** The counts are those of the original run, even if the story is about the shrunk one. */
+const prefixIfShrunk = ({ isSentenceShrunk }: RunModel): string =>
   isSentenceShrunk ? 'before shrinking: ' : '';
 
 /** The story of a shrunk failure has other nodes and times than the run that the user started. */
@@ -173,9 +176,10 @@ function nameRun(story: Story, run: string): string {
   return story.run.original === undefined ? run : `before shrinking: ${run}`;
 }
 
-/** Returns `text(label, words, most, least)`, which makes a part of wrapped text with these numbers of lines. */
-function textPartsFor(room: number): (label: string, words: string, ...size: Part['size']) => Part {
-  return (label, words, ...size) => ({ label, lines: (most) => wrap(words, room, most), size });
+/** `content` is a text that the part wraps, or a function that formats the lines itself. */
+function part(label: string, content: string | undefined | Part['lines'], size: Part['size']): Part {
+  if (typeof content === 'function') return { label, lines: content, size };
+  return { label, lines: (most, room) => wrap(content ?? '', room, most), size };
 }
 
 /** If space is short, the reasons are dropped before the names. */
@@ -184,58 +188,20 @@ function openClaimsParts(results: RunResults, room: number): Part[] {
     const { whole, brief } = listOpenClaims(results, label);
     const lines = (most: number): string[] =>
       wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
-    return { label, lines, size: [8, wrap(brief, room, 4).length] };
+    return { label, lines, size: { most: 8, least: wrap(brief, room, 4).length } };
   });
 }
 
 /** After a failure, the story needs the space. */
-function notesPart({ notes = [], valid }: RunResults, room: number): Part {
-  const size = valid === false ? ([2, 1] as const) : ([8, Math.min(7, 2 * notes.length)] as const);
-  return { label: 'Note', lines: (most) => noteLines(notes, room, most), size };
+function notesPart({ notes = [], valid }: RunResults): Part {
+  const size = valid === false ? { most: 2, least: 1 } : { most: 8, least: Math.min(7, 2 * notes.length) };
+  return part('Note', (most, room) => noteLines(notes, room, most), size);
 }
 
-/** A line for each tested claim, with what its checker examined. A target without claims gets one for each check. */
-function evidenceLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
-  const claims =
-    results.claims.length === 0
-      ? results.checks.map(({ checker, valid }) => ({ property: checker, checker, valid, note: '' }))
-      : claimsInOrder(results)
-          .map((claim) => ({ ...claim, ...claimWords(claim) }))
-          .filter(({ decides }) => decides);
-  if (claims.length === 0) return ['none tested'];
-  // If the run is unknown although every claim held, the reason concerns all claims, so none gets a tick.
-  const isAllUnknown = results.valid === 'unknown' && claims.every(({ valid }) => valid === true);
-  const withSign = (valid: Validity, words: string, most: number): string[] => {
-    const shown = isAllUnknown ? 'unknown' : valid;
-    const sign = paint(SIGNS[`${shown}`], shown, colour);
-    return wrap(words, room - 2, most).map((line, index) => `${index === 0 ? sign : ' '} ${line}`);
-  };
-  const rows = claims.map(({ property, checker, valid, note }) => {
-    if (valid === 'unknown') return withSign(valid, `${property}: ${note || 'unknown'}`, 2);
-    const examined = results.checks.find((check) => check.checker === checker)?.examined;
-    const evidence = examined ? `: checked ${judgedWords(examined)}` : '';
-    return withSign(valid, `${property} ${note}`.trimEnd() + evidence, 2);
-  });
-  if (rows.flat().length <= linesMax) return rows.flat();
-  // If space is short, only the first claim keeps its evidence, and the others share a row for each verdict and
-  // its faults. The faults come first there, because the end of the row may be cut.
-  const [first] = rows;
-  const others = [...Map.groupBy(claims.slice(1), ({ valid, note }) => `${valid} ${note}`).values()];
-  const linesEach = Math.max(1, Math.floor((linesMax - first.length) / others.length));
-  return [
-    ...first,
-    ...others.flatMap((group) => {
-      const [{ valid, note }] = group;
-      const names = group.map(({ property }) => property).join('; ');
-      return withSign(valid, note === '' ? names : `${note}: ${names}`, linesEach);
-    }),
-  ];
-}
-
-/** What the operation that is marked in the evidence has really sent and received. */
-function requestPart(story: Story | undefined, room: number): Part {
-  const lines = (most: number): string[] => formatExchanges(story?.scene.exchanges, room, most);
-  return { label: 'Request', lines, size: [3, 1] };
+/** What the culprit has really sent and received. */
+function requestPart(story: Story | undefined): Part {
+  const lines: Part['lines'] = (most, room) => formatExchanges(story?.scene.exchanges, room, most);
+  return part('Request', lines, { most: 3, least: 1 });
 }
 
 /** The code frame. If it belongs to another problem than the story's, that problem's sentence comes first. */
@@ -243,24 +209,7 @@ function codePart(story: Story | undefined, room: number): Part {
   const code = story && findCode(story);
   const lead = wrap(code?.lead ?? '', room, 2);
   const lines = (most: number): string[] => [...lead, ...placeLines(code?.place, room, most - lead.length)];
-  return { label: 'Code', lines, size: [6, lead.length + 2] };
-}
-
-/** One line for every broken claim, even if other parts must shrink. Other deciding claims follow if there is room. */
-function claimLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
-  // A run that was never checked lists no claims, even if its target has some.
-  if (results.claims.length === 0 && results.checks.length > 0)
-    return [cut('none stated, so every checker decides', room)];
-  const claims = claimsInOrder(results).filter((claim) => claimWords(claim).decides);
-  const broken = claims.filter(({ valid }) => valid === false).length;
-  const lines = claims.map((claim) => {
-    const { word, note } = claimWords(claim);
-    const words = plain(note === '' ? claim.property : `${claim.property} (${note})`);
-    const gap = ' '.repeat(VERDICT_WIDTH - word.length);
-    return `${paint(word, claim.valid, colour)}${gap}${cut(words, room - VERDICT_WIDTH)}`;
-  });
-  if (lines.length === 0) return ['none tested'];
-  return capLines(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));
+  return { label: 'Code', lines, size: { most: 6, least: lead.length + 2 } };
 }
 
 function operationLines(model: RunModel, results: RunResults, room: number, linesMax: number): string[] {
@@ -276,11 +225,14 @@ function operationLines(model: RunModel, results: RunResults, room: number, line
   const duration = formatDuration(results.durationNs / NANOS_PER_MS);
   const total = `${formatCount(totals.all)} in ${duration}${pace}: ${outcomeWords(totals).join(', ')}`;
   const showsRows = rows.length > 1 && linesMax > 2;
-  return capLines([cut(markOriginal(model) + total, room), ...(showsRows ? rows : [])], linesMax);
+  return capLines([cut(prefixIfShrunk(model) + total, room), ...(showsRows ? rows : [])], linesMax);
 }
 
 /** The nodes whose programs exited on their own. That often explains why a claim broke. */
-function describeCrash({ logs }: RunRecord): string {
+function describeCrash(record: RunRecord, story: Story | undefined): string {
+  // This checker's own sentence already quotes the log.
+  if (story?.group.foundBy === 'log-patterns') return '';
+  const { logs } = story?.run ?? record;
   const crashes = Object.entries(logs).flatMap(([node, log]) => {
     const ended = log.find(({ event, level }) => event === 'ended' && level === 'error');
     return typeof ended?.['message'] === 'string'
@@ -308,7 +260,7 @@ const describeNoFaults = (faults: FaultCount): string =>
 
 function detailFaults(model: RunModel, results: RunResults): string {
   const { byFamily, settings } = model.faults;
-  if (byFamily.size === 0) return markOriginal(model) + describeNoFaults(model.faults);
+  if (byFamily.size === 0) return prefixIfShrunk(model) + describeNoFaults(model.faults);
   const describeFamily = ([family, { injected, confirmed, masked }]: [string, FaultTally]): string => {
     const hidden = masked === 0 ? '' : `, ${formatCount(masked)} masked`;
     return `${family} ${formatCount(injected)}, ${formatCount(confirmed)} confirmed${hidden}`;
@@ -319,7 +271,7 @@ function detailFaults(model: RunModel, results: RunResults): string {
     ...describeLeaderChanges(countLeaderChanges(results)),
     ...(missing.length === 0 ? [] : [`never occurred: ${missing.join(', ')}`]),
   ];
-  return [markOriginal(model) + counts + describeFaultSettings(settings), ...rest].join('; ');
+  return [prefixIfShrunk(model) + counts + describeFaultSettings(settings), ...rest].join('; ');
 }
 
 function summarizeFaults({ faults, operations }: RunModel, results: RunResults): string {
@@ -341,6 +293,7 @@ function summarizeFaults({ faults, operations }: RunModel, results: RunResults):
 /** A pass does not need every default fault, so it names the planned kinds that it lacks. */
 function listMissingFaults(results: RunResults): string[] {
   const missed = results.valid === true ? Object.keys(results.shown?.obstacles ?? {}) : [];
+  // A requirement for a kind of fault reads `fault family:kind`. Those for a particular victim, after `@`, are skipped.
   return missed.flatMap((requirement) => /^fault (.+:[^@]+)$/.exec(requirement)?.[1] ?? []);
 }
 
@@ -353,9 +306,4 @@ function problemLines(record: RunRecord, lead: string, room: number, linesMax: n
   const title = `${lead}${unclaimed}${problem.title}, found by ${group.foundBy}.`;
   const head = wrap(also === undefined ? title : `${title} ${also}.`, room, linesMax > 2 ? 2 : 1);
   return [...head, ...wrap(problem.explanation, room, linesMax - head.length)];
-}
-
-function capLines(lines: readonly string[], linesMax: number): string[] {
-  if (lines.length <= linesMax) return [...lines];
-  return [...lines.slice(0, linesMax - 1), `… and ${lines.length - linesMax + 1} more`];
 }

@@ -78,8 +78,8 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   const linesMax = (brief ? briefLines : SCREEN_LINES) - head.length - foot.length;
   const subject = { record, model: buildRunModel(record), failure, run, room, colour };
   const body = brief
-    ? fitParts(listBriefParts(subject), linesMax, BRIEF_SHORTENED_FIRST)
-    : fitParts(listDetailedParts(subject), linesMax, SHORTENED_FIRST);
+    ? fitParts(listBriefParts(subject), room, linesMax, BRIEF_SHORTENED_FIRST)
+    : fitParts(listDetailedParts(subject), room, linesMax, SHORTENED_FIRST);
   return [...head, ...body, ...foot].join('\n');
 }
 
@@ -103,7 +103,7 @@ function summarizeSearch(
         ]),
   ];
   const linesMax = SCREEN_LINES - head.length - foot.length;
-  const body = fitParts(search.listTerminalParts(room), linesMax, search.shortenedFirst);
+  const body = fitParts(search.listTerminalParts(room), room, linesMax, search.shortenedFirst);
   return [...head, ...body, ...foot].join('\n');
 }
 
@@ -112,13 +112,18 @@ function reportLines(directory: string | undefined): string[] {
 }
 
 /** Shortens the parts in the given order, each down to its least size, until all fit into `linesMax`. */
-function fitParts(parts: readonly Part[], linesMax: number, order: readonly string[]): string[] {
-  const texts = parts.map(({ lines, size: [most] }) => lines(most));
+function fitParts(
+  parts: readonly Part[],
+  room: number,
+  linesMax: number,
+  order: readonly string[],
+): string[] {
+  const texts = parts.map(({ lines, size }) => lines(size.most, room));
   for (const index of order.map((name) => parts.findIndex(({ label }) => label === name))) {
     if (index === -1) continue;
     const excess = texts.flat().length - linesMax;
     const { lines, size } = parts[index];
-    if (excess > 0) texts[index] = lines(Math.max(size[1], texts[index].length - excess));
+    if (excess > 0) texts[index] = lines(Math.max(size.least, texts[index].length - excess), room);
   }
   return parts.flatMap(({ label }, index) => labelled(label, texts[index]));
 }

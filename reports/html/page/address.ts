@@ -11,6 +11,8 @@ const WRITES_AT_ONCE = 40;
 /** An undefined value removes the field. */
 export type Fields = Readonly<Record<string, string | undefined>>;
 
+type HistoryMethod = 'pushState' | 'replaceState';
+
 export class Address {
   readonly #home: string;
   readonly #listeners: (() => void)[] = [];
@@ -19,7 +21,7 @@ export class Address {
   #isNotifying = false;
   /** The name of the step that made the current entry of the browser's history. */
   #undoStep: string | undefined;
-  #pending: 'pushState' | 'replaceState' | undefined;
+  #pendingWrite: HistoryMethod | undefined;
   #nextWriteMs = -Infinity;
 
   /** An address without an anchor gets `home` as its anchor when a field is set. */
@@ -50,7 +52,8 @@ export class Address {
   set(fields: Fields, step?: string): void {
     const changes = Object.entries(fields).filter(([name, value]) => value !== this.get(name));
     if (this.#isNotifying || changes.length === 0) return;
-    this.#schedule(step !== undefined && step !== this.#undoStep);
+    const isNewStep = step !== undefined && step !== this.#undoStep;
+    this.#scheduleWrite(isNewStep ? 'pushState' : 'replaceState');
     this.#undoStep = step;
     this.#anchor ||= this.#home;
     for (const [name, value] of changes) {
@@ -61,7 +64,7 @@ export class Address {
 
   /** Changes the anchor and keeps the fields. Back undoes it, together with the fields that the same event sets. */
   go(anchor: string): void {
-    this.#schedule(true);
+    this.#scheduleWrite('pushState');
     this.#undoStep = undefined;
     this.#anchor = anchor;
   }
@@ -71,7 +74,7 @@ export class Address {
     this.#anchor = anchor;
     this.#fields = new URLSearchParams(query.join('?'));
     this.#undoStep = undefined;
-    this.#pending = undefined;
+    this.#pendingWrite = undefined;
   }
 
   #notify(listener: () => void): void {
@@ -84,10 +87,11 @@ export class Address {
   }
 
   /** Must be called before the change, so that pending fields go into the history entry that the reader leaves. */
-  #schedule(isNewEntry: boolean): void {
-    if (isNewEntry && this.#pending === 'replaceState') this.#write();
-    if (this.#pending !== undefined) return;
-    this.#pending = isNewEntry ? 'pushState' : 'replaceState';
+  #scheduleWrite(method: HistoryMethod): void {
+    const isNewEntry = method === 'pushState';
+    if (isNewEntry && this.#pendingWrite === 'replaceState') this.#write();
+    if (this.#pendingWrite !== undefined) return;
+    this.#pendingWrite = method;
     const nowMs = performance.now();
     // A token bucket: after a burst of WRITES_AT_ONCE writes, it allows one write in each WRITE_GAP_MS.
     this.#nextWriteMs = Math.max(this.#nextWriteMs, nowMs - WRITES_AT_ONCE * WRITE_GAP_MS) + WRITE_GAP_MS;
@@ -96,8 +100,8 @@ export class Address {
   }
 
   #write(): void {
-    const method = this.#pending;
-    this.#pending = undefined;
+    const method = this.#pendingWrite;
+    this.#pendingWrite = undefined;
     const query = String(this.#fields).replaceAll('%2C', ',');
     const url = new URL(location.href);
     url.hash = query === '' ? this.#anchor : `${this.#anchor}?${query}`;

@@ -93,6 +93,7 @@ export class CallTable {
     return `${processes.at(0)?.id ?? lane}${processes.length > 1 ? '…' : ''}`;
   }
 
+  /** Returns a function that reads this field of a call's invocation, by row. */
   invoked<Field extends keyof Operation>(field: Field): (row: number) => Operation[Field] {
     const column = this.#entries.column(field);
     return (row) => column(this.#pairs.invocations[row]);
@@ -188,9 +189,12 @@ function pairEntries(entries: Entries): Pairs {
       invocations[rows] = index;
       owners[rows] = owner;
       processes[owner].lastRow = rows++;
-    } else if (owner !== undefined && completions[processes[owner].lastRow] === NONE) {
-      completions[processes[owner].lastRow] = index;
-      completed.push(processes[owner].lastRow);
+    } else if (owner !== undefined) {
+      // A process has one call at a time, so a completion belongs to its last call, unless that has one already.
+      const { lastRow } = processes[owner];
+      if (completions[lastRow] !== NONE) continue;
+      completions[lastRow] = index;
+      completed.push(lastRow);
     }
   }
   return {

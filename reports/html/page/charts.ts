@@ -117,17 +117,15 @@ export class Charts {
 
   draw(): void {
     if (this.#frame.clientWidth === 0) return;
-    this.#plotDrawers ??= [LATENCY, THROUGHPUT].map((kind) => this.#create(kind));
+    this.#plotDrawers ??= [LATENCY, THROUGHPUT].map((kind) => this.#createPlot(kind));
     const length = niceStep(this.#view.span / BUCKETS_MAX);
     const from = Math.floor(this.#view.from / length) * length;
     const count = Math.ceil((this.#view.to - from) / length);
     if (this.#bucketCache.size > CACHED_BUCKETS_MAX) this.#bucketCache.clear();
     this.#buckets = Array.from({ length: count }, (_, index) => {
       const start = from + index * length;
-      const period = `${start}+${length}`;
-      return getOrInsert(this.#bucketCache, period, () =>
-        summarizeBucket(this.#completed, start, start + length),
-      );
+      const summarize = (): Bucket => summarizeBucket(this.#completed, start, start + length);
+      return getOrInsert(this.#bucketCache, `${start}+${length}`, summarize);
     });
     for (const redraw of this.#plotDrawers) redraw();
     this.#fillTable();
@@ -137,13 +135,12 @@ export class Charts {
     if (!this.#table.open || this.#tabulated === this.#completed) return;
     this.#tabulated = this.#completed;
     const texts = tabulate(this.#calls, this.#completed).flat();
-    this.#table
-      .querySelectorAll('tbody :is(th, td)')
-      .forEach((cell, index) => (cell.textContent = texts[index]));
+    const cells = this.#table.querySelectorAll('tbody :is(th, td)');
+    cells.forEach((cell, index) => (cell.textContent = texts[index]));
   }
 
   /** Returns the function that draws the chart from the current buckets. */
-  #create(kind: ChartKind): () => void {
+  #createPlot(kind: ChartKind): () => void {
     const frame = element(kind.id, HTMLElement);
     const plot = new uPlot(plotOptions(kind, this.#view, frame.clientWidth), [], frame);
     const surface = new Surface(plot.ctx.canvas, this.#view);
@@ -190,8 +187,9 @@ export class Charts {
         const x = Math.round(surface.x(ends[index]));
         const y = TOP + Math.max(0, Math.round(plot.valToPos(toPower(latencies[index]), 'y')));
         // Many calls share a pixel, and drawing it once is enough.
-        if (!drawn.has(x * HEIGHT + y)) context.fillRect(x - size / 2, y - size / 2, size, size);
-        drawn.add(x * HEIGHT + y);
+        const pixel = x * HEIGHT + y;
+        if (!drawn.has(pixel)) context.fillRect(x - size / 2, y - size / 2, size, size);
+        drawn.add(pixel);
       }
     });
   }

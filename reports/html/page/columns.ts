@@ -20,7 +20,7 @@ interface Dictionary {
 
 /** The 32 digits are the characters from `0` on. JSON escapes none of them. */
 const DIGIT_BITS = 5;
-const ZERO = 48;
+const FIRST_DIGIT = 48;
 
 type Dictionaries<Field extends string> = Readonly<Record<Field, Dictionary>>;
 
@@ -92,16 +92,18 @@ export function unpackLogs(columns: LogColumns): LogLine[] {
   return runningSums(columns.ms).map((ms, row) => ({ ms, ...valuesAt(row, columns, LOG_FIELDS) }) as LogLine);
 }
 
+const NO_END = -1;
+
 export interface TraceColumns extends Dictionaries<(typeof TRACE_FIELDS)[number]> {
   readonly time: readonly number[];
-  /** Duration of each item, or -1 if it has no end. */
+  /** Duration of each item, or NO_END. */
   readonly took: readonly number[];
 }
 
 export function packTrace(items: readonly TraceItem[]): TraceColumns {
   return {
     time: differences(items.map((item) => item.time)),
-    took: items.map(({ time, end }) => (end === undefined ? -1 : end - time)),
+    took: items.map(({ time, end }) => (end === undefined ? NO_END : end - time)),
     ...encodeColumns(items, TRACE_FIELDS),
   };
 }
@@ -146,7 +148,8 @@ function encodeColumn(read: (row: number) => Json | undefined, codes: Int32Array
     const id = isObject ? JSON.stringify(value) : value;
     const found = known.get(id);
     if (found !== undefined) return found;
-    known.set(id, distinct.push(value));
+    distinct.push(value);
+    known.set(id, distinct.length);
     return distinct.length;
   };
   for (let row = 0; row < codes.length; row++) codes[row] = encode(read(row));
@@ -154,7 +157,7 @@ function encodeColumn(read: (row: number) => Json | undefined, codes: Int32Array
   const bytes = new Uint8Array(codes.length);
   for (let shift = 0; 2 ** shift <= distinct.length; shift += DIGIT_BITS) {
     for (let row = 0; row < bytes.length; row++)
-      bytes[row] = ZERO + ((codes[row] >> shift) % 2 ** DIGIT_BITS);
+      bytes[row] = FIRST_DIGIT + ((codes[row] >> shift) % 2 ** DIGIT_BITS);
     digits.push(new TextDecoder().decode(bytes));
   }
   return { distinct, digits };
@@ -163,7 +166,7 @@ function encodeColumn(read: (row: number) => Json | undefined, codes: Int32Array
 function valueAt({ distinct, digits }: Dictionary, row: number): Json | undefined {
   let code = 0;
   for (let index = 0; index < digits.length; index++)
-    code |= (digits[index].charCodeAt(row) - ZERO) << (index * DIGIT_BITS);
+    code |= (digits[index].charCodeAt(row) - FIRST_DIGIT) << (index * DIGIT_BITS);
   return code === 0 ? undefined : distinct[code - 1];
 }
 

@@ -199,10 +199,9 @@ export function drawWindows(
   bottom = surface.height,
 ): void {
   const { context, view } = surface;
-  context.fillStyle = colour('fault-band');
   for (const fault of faults) {
     const x = surface.x(fault.start);
-    context.fillRect(x, top, Math.max(1, surface.x(fault.end ?? view.max) - x), bottom - top);
+    surface.fill('fault-band', x, top, Math.max(1, surface.x(fault.end ?? view.max) - x), bottom - top);
   }
   const problem = problems.at(0);
   if (problem === undefined) return;

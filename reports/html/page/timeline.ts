@@ -2,12 +2,15 @@
  * Draws the timeline: a row for each client, a box for each call, and the faults above and behind them. Calls that
  * share a pixel are drawn as one, in the colour of the worst outcome. So the cost of drawing depends on the number of
  * pixels, even with a hundred thousand calls.
+ *
+ * From top to bottom: the time axis, the problems' numbers, the faults, the audit's bands, and the clients' lanes.
  */
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import { drawBands, hitBands, measureBands, type Band } from './bands.ts';
 import { OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { callAt, callWords, type Lane, type RowFilter } from './calls.ts';
+import { runningSums } from './columns.ts';
 import type { MarkedWindow } from './data.ts';
 import {
   drawFaultRows,
@@ -21,7 +24,6 @@ import { laneHeights, spreadOut } from './marked.ts';
 import { keepWorst, listPixelRuns } from './pixels.ts';
 import {
   AXIS_HEIGHT,
-  colour,
   drawMoment,
   drawTimeAxis,
   drawWindows,
@@ -33,15 +35,16 @@ import {
 import type { TimeView } from './view.ts';
 import { callSelection, faultSelection, type Selection } from './viewer/selection.ts';
 
-const PROBLEM_ROW = 16;
+const PROBLEM_ROW_HEIGHT = 16;
 /** Boxes below this width are merged by pixel. */
 const NARROW_WIDTH = 3;
 /** Height of a failed operation's box, as a share of a normal box. */
 const FAIL_HEIGHT = 0.7;
 const UNMARKED_ALPHA = 0.3;
 const LABELLED_WIDTH_MIN = 44;
-const WORDS_HEIGHT = 13;
+const TEXT_HEIGHT = 13;
 const RING_WIDTH = 2;
+const HIT_DISTANCE = 4;
 
 interface Area {
   readonly x: number;
@@ -50,8 +53,9 @@ interface Area {
   readonly height: number;
 }
 
-interface Box extends Area {
+interface MarkedBox extends Area {
   readonly call: PlacedCall;
+  readonly isCulprit: boolean;
   readonly ink: ColourName;
 }
 
@@ -76,9 +80,10 @@ export class Timeline {
   /** The clients without any operation, of which a shrunk run has many. They get no row. */
   readonly #idleLanes: ReadonlySet<number>;
   #content: TimelineContent;
-  /** The top of each lane, and then the bottom of the last one. */
-  #tops: number[] = [];
-  #markedBoxes: readonly (readonly Box[])[] = [];
+  /** As last drawn: the top of each lane, and then the bottom of the last one. */
+  #laneTops: number[] = [];
+  /** As last drawn: the marked calls of each lane. They are wider than their times, so `hit` needs their boxes. */
+  #markedBoxes: readonly (readonly MarkedBox[])[] = [];
 
   constructor(canvas: HTMLCanvasElement, view: TimeView, content: TimelineContent) {
     this.surface = new Surface(canvas, view);
@@ -102,11 +107,11 @@ export class Timeline {
   }
 
   #hitCall({ x, y }: Point): PlacedCall | undefined {
-    const place = this.#tops.findIndex((top) => top > y) - 1;
-    if (place < 0 || x < MARGIN_LEFT) return undefined;
-    const marked = this.#markedBoxes[place].find((box) => box.x <= x && x <= box.x + box.width);
-    const tolerance = (4 / this.surface.plotWidth) * this.#view.span;
-    return marked?.call ?? callAt(this.#content.lanes[place], this.surface.timeAt(x), tolerance);
+    const lane = this.#laneTops.findIndex((top) => top > y) - 1;
+    if (lane < 0 || x < MARGIN_LEFT) return undefined;
+    const marked = this.#markedBoxes[lane].find((box) => box.x <= x && x <= box.x + box.width);
+    const toleranceNs = (HIT_DISTANCE / this.surface.plotWidth) * this.#view.span;
+    return marked?.call ?? callAt(this.#content.lanes[lane], this.surface.timeAt(x), toleranceNs);
   }
 
   get #bandsTop(): number {
@@ -114,48 +119,48 @@ export class Timeline {
   }
 
   get #faultsTop(): number {
-    return AXIS_HEIGHT + (this.#content.problems.length > 0 ? PROBLEM_ROW : 0);
+    return AXIS_HEIGHT + (this.#content.problems.length > 0 ? PROBLEM_ROW_HEIGHT : 0);
   }
 
   draw(): void {
     const { surface } = this;
     const { lanes, faults, bands, problems, marked, selection, isCulprit } = this.#content;
     const faultsTop = this.#faultsTop;
-    let bottom = this.#bandsTop + measureBands(bands) + 4;
-    this.#tops = [bottom];
-    for (const height of laneHeights(lanes.length, marked, this.#idleLanes)) {
-      bottom += height;
-      this.#tops.push(bottom);
-    }
-    surface.begin(Math.ceil(bottom + 4));
+    const hasMarked = marked.length > 0;
+    const heights = laneHeights(lanes.length, marked, this.#idleLanes);
+    this.#laneTops = runningSums([this.#bandsTop + measureBands(bands) + 4, ...heights]);
+    surface.begin(Math.ceil(this.#laneTops[lanes.length] + 4));
+    this.#markedBoxes = lanes.map(({ number }) => this.#placeMarked(number));
     surface.clipped(() => {
-      drawWindows(surface, faults, marked.length > 0 ? [] : problems, faultsTop);
+      // The rings of marked calls replace the outline of the problem's period.
+      drawWindows(surface, faults, hasMarked ? [] : problems, faultsTop);
       drawTimeAxis(surface);
       if (selection !== undefined) drawMoment(surface, selection.at);
       drawFaultRows(surface, this.#faultRows, faultsTop, selection?.fault);
       this.#drawProblems(problems);
-      surface.context.globalAlpha = marked.length > 0 ? UNMARKED_ALPHA : 1;
-      for (const lane of lanes) this.#drawLane(lane);
+      surface.context.globalAlpha = hasMarked ? UNMARKED_ALPHA : 1;
+      for (const lane of lanes) this.#drawLane(lane, hasMarked ? 'text' : 'label');
       surface.context.globalAlpha = 1;
       this.#drawMarked();
+      this.#drawSelected();
     });
     drawBands(surface, bands, this.#bandsTop, { selected: selection, isCulprit });
     labelFaultRows(surface, this.#faultRows, faultsTop);
     this.#labelLanes();
-    this.#explainEmpty();
+    this.#explainIfFilteredOut();
   }
 
-  /** The calls that pass the filters may all lie outside the period in view. */
-  #explainEmpty(): void {
+  #explainIfFilteredOut(): void {
     const { from, to } = this.#view;
-    const hasCall = ({ table, rows, ends }: Lane): boolean => {
+    const hasCallInView = ({ table, rows, ends }: Lane): boolean => {
       const first = lowerBound(ends, from);
       return first < rows.length && table.starts[rows[first]] <= to;
     };
     const { lanes } = this.#content;
-    const shown = lanes.reduce((count, { rows }) => count + rows.length, 0);
-    if (lanes.length === 0 || shown === lanes[0].table.length || lanes.some(hasCall)) return;
-    const y = (this.#tops[0] + this.#tops[lanes.length]) / 2;
+    const shownCount = lanes.reduce((count, { rows }) => count + rows.length, 0);
+    const isFiltered = lanes.length > 0 && shownCount !== lanes[0].table.length;
+    if (!isFiltered || lanes.some(hasCallInView)) return;
+    const y = (this.#laneTops[0] + this.#laneTops[lanes.length]) / 2;
     const words = 'No operation of this period matches the filters.';
     this.surface.write('text', words, MARGIN_LEFT + 8, y, this.surface.plotWidth - 8);
   }
@@ -171,15 +176,16 @@ export class Timeline {
       const x = Math.min(start, MARGIN_LEFT + plotWidth - width);
       if (taken.some((other) => x <= other.x + other.width && other.x <= x + width)) continue;
       taken.push({ x, width });
-      context.fillStyle = colour(decides ? 'text' : 'muted');
-      context.fillRect(start, AXIS_HEIGHT + PROBLEM_ROW - 2, this.surface.x(to) - start, 2);
-      context.fillRect(x, AXIS_HEIGHT, width, PROBLEM_ROW);
-      this.surface.write('panel', String(number), x + 5, AXIS_HEIGHT + PROBLEM_ROW / 2);
+      const ink = decides ? 'text' : 'muted';
+      this.surface.fill(ink, start, AXIS_HEIGHT + PROBLEM_ROW_HEIGHT - 2, this.surface.x(to) - start, 2);
+      this.surface.fill(ink, x, AXIS_HEIGHT, width, PROBLEM_ROW_HEIGHT);
+      this.surface.write('panel', String(number), x + 5, AXIS_HEIGHT + PROBLEM_ROW_HEIGHT / 2);
     }
   }
 
-  #drawLane({ number, table, rows, ends }: Lane): void {
-    const { context, plotWidth } = this.surface;
+  #drawLane({ number, table, rows, ends }: Lane, textColour: ColourName): void {
+    const { plotWidth } = this.surface;
+    // For each pixel, the worst outcome of the narrow calls on it, as a position in OUTCOMES, or -1 for none.
     const pixels = new Int8Array(Math.ceil(plotWidth) + 1).fill(-1);
     const viewStart = this.#view.from;
     const scale = plotWidth / this.#view.span;
@@ -192,27 +198,23 @@ export class Timeline {
       else {
         const outcome = OUTCOMES[table.outcomes[row]];
         const area = this.#callArea({ lane: number, outcome }, MARGIN_LEFT + from, MARGIN_LEFT + to - 1);
-        this.#fill(area, outcome);
-        const ink = this.#content.marked.length === 0 ? 'label' : 'text';
-        this.#writeInside(area, () => callWords(table.at(row)), ink);
+        this.#drawBox(area, outcome);
+        this.#writeInside(area, () => callWords(table.at(row)), textColour);
       }
     }
-    const runs = [...listPixelRuns(pixels)];
-    OUTCOMES.forEach((outcome, rank) => {
-      const { y, height } = this.#verticalExtent(number, outcome);
-      context.fillStyle = colour(outcome);
-      for (const run of runs) {
-        if (run.rank === rank) context.fillRect(MARGIN_LEFT + run.from, y, run.to - run.from, height);
-      }
-    });
+    const runs = [...listPixelRuns(pixels)].sort((a, b) => a.rank - b.rank);
+    for (const { from, to, rank } of runs) {
+      const { y, height } = this.#verticalExtent(number, OUTCOMES[rank]);
+      this.surface.fill(OUTCOMES[rank], MARGIN_LEFT + from, y, to - from, height);
+    }
   }
 
   /** A failed call has a lower box, so that the outcome shows without colour too. */
   #verticalExtent(lane: number, outcome: Outcome): Pick<Area, 'y' | 'height'> {
-    const room = this.#tops[lane + 1] - this.#tops[lane];
+    const room = this.#laneTops[lane + 1] - this.#laneTops[lane];
     const full = (room * 5) / 6;
     const height = outcome === 'fail' ? full * FAIL_HEIGHT : full;
-    return { y: Math.round(this.#tops[lane] + full - height), height: Math.max(1, Math.round(height)) };
+    return { y: Math.round(this.#laneTops[lane] + full - height), height: Math.max(1, Math.round(height)) };
   }
 
   #callArea(call: Pick<PlacedCall, 'lane' | 'outcome'>, from: number, to: number): Area {
@@ -220,10 +222,9 @@ export class Timeline {
     return { x: Math.round(from), y, width: Math.max(1, Math.round(to) - Math.round(from)), height };
   }
 
-  #fill({ x, y, width, height }: Area, outcome: Outcome, ink: ColourName = outcome): void {
+  #drawBox({ x, y, width, height }: Area, outcome: Outcome, ink: ColourName = outcome): void {
     const { context } = this.surface;
-    context.fillStyle = colour(ink);
-    context.fillRect(x, y, width, height);
+    this.surface.fill(ink, x, y, width, height);
     if (outcome !== 'info') return;
     // An open end, because the call may still take effect later.
     context.beginPath();
@@ -233,8 +234,9 @@ export class Timeline {
     context.fill();
   }
 
+  /** `words` is a function because most boxes are too small, and wording a call means unpacking it. */
   #writeInside({ x, y, width, height }: Area, words: () => string, ink?: ColourName): void {
-    if (width < LABELLED_WIDTH_MIN || height < WORDS_HEIGHT - 2) return;
+    if (width < LABELLED_WIDTH_MIN || height < TEXT_HEIGHT - 2) return;
     const { context } = this.surface;
     const { globalAlpha } = context;
     context.globalAlpha = 1;
@@ -243,64 +245,61 @@ export class Timeline {
     context.globalAlpha = globalAlpha;
   }
 
-  /** Draws the marked calls and the selection on top of the lanes. All rings come first, so that none covers a call. */
-  #drawMarked(): void {
+  #placeMarked(lane: number): MarkedBox[] {
     const { surface } = this;
-    const { lanes, marked, isCulprit, selection, isShown } = this.#content;
-    const selected = selection?.call;
-    const inView = marked.filter(({ start, end }) => start <= this.#view.to && this.#view.from <= end);
-    this.#markedBoxes = lanes.map(({ number }) => {
-      const calls = inView.filter(({ lane }) => lane === number);
-      const extents = calls.map(({ start, end }) => ({ from: surface.x(start), to: surface.x(end) }));
-      return spreadOut(extents, MARGIN_LEFT + RING_WIDTH, MARGIN_LEFT + surface.plotWidth).map(
-        ({ from, to }, index) => ({
-          call: calls[index],
-          ink: isCulprit(callSelection(calls[index])) ? 'bad' : calls[index].outcome,
-          ...this.#callArea(calls[index], from, to - RING_WIDTH),
-        }),
-      );
-    });
-    const boxes = this.#markedBoxes.flat();
-    for (const box of boxes) this.#drawRing(box, box.ink === 'bad' ? 'bad' : 'muted');
-    for (const box of boxes) this.#fill(box, box.call.outcome, box.ink);
-    for (const row of this.#markedBoxes) this.#labelMarked(row);
-    // A canvas has no elements to inspect. Browser tests compare this list with its pixels.
-    Object.assign(surface.canvas, { markedBoxes: boxes });
-    if (selected === undefined || !isShown(selected.row)) return;
-    const box = boxes.find(({ call }) => call.row === selected.row);
-    const area = box ?? this.#callArea(selected, surface.x(selected.start), surface.x(selected.end));
-    this.#drawRing(area, 'focus');
-  }
-
-  /** Writes the words of a short call after or before it, if its neighbours leave the room. */
-  #labelMarked(row: readonly Box[]): void {
-    const { context, plotWidth } = this.surface;
-    let free = MARGIN_LEFT;
-    row.forEach((box, index) => {
-      const words = `${box.ink === 'bad' ? '✗ ' : ''}${callWords(box.call)}`;
-      const needed = context.measureText(words).width + 16;
-      const next = row.at(index + 1)?.x ?? MARGIN_LEFT + plotWidth;
-      const x = [box.x + box.width, box.x - needed].find((left) => free <= left && left + needed <= next);
-      free = box.x + box.width;
-      if (x === undefined || needed <= box.width || box.height < WORDS_HEIGHT)
-        this.#writeInside(box, () => words);
-      else {
-        context.clearRect(x + 6, box.y, needed - 12, box.height);
-        this.surface.write(box.ink === 'bad' ? 'bad' : 'text', words, x + 8, box.y + box.height / 2);
-        free = Math.max(free, x + needed);
-      }
-    });
-  }
-
-  #drawRing({ x, y, width, height }: Area, name: ColourName): void {
-    this.surface.outline(
-      name,
-      RING_WIDTH,
-      x - RING_WIDTH / 2,
-      y - RING_WIDTH / 2,
-      width + RING_WIDTH,
-      height + RING_WIDTH,
+    const view = this.#view;
+    const calls = this.#content.marked.filter(
+      (call) => call.lane === lane && call.start <= view.to && view.from <= call.end,
     );
+    const extents = calls.map(({ start, end }) => ({ from: surface.x(start), to: surface.x(end) }));
+    const spread = spreadOut(extents, MARGIN_LEFT + RING_WIDTH, MARGIN_LEFT + surface.plotWidth);
+    return calls.map((call, index) => {
+      const isCulprit = this.#content.isCulprit(callSelection(call));
+      const area = this.#callArea(call, spread[index].from, spread[index].to - RING_WIDTH);
+      return { call, isCulprit, ink: isCulprit ? 'bad' : call.outcome, ...area };
+    });
+  }
+
+  /** All rings are drawn first, so that none covers a call. */
+  #drawMarked(): void {
+    const boxes = this.#markedBoxes.flat();
+    for (const box of boxes) this.#drawRing(box, box.isCulprit ? 'bad' : 'muted');
+    for (const box of boxes) this.#drawBox(box, box.call.outcome, box.ink);
+    for (const laneBoxes of this.#markedBoxes) this.#labelMarked(laneBoxes);
+    // A canvas has no elements to inspect. Browser tests compare this list with its pixels.
+    Object.assign(this.surface.canvas, { markedBoxes: boxes });
+  }
+
+  #drawSelected(): void {
+    const { surface } = this;
+    const call = this.#content.selection?.call;
+    if (call === undefined || !this.#content.isShown(call.row)) return;
+    const marked = this.#markedBoxes.flat().find((box) => box.call.row === call.row);
+    this.#drawRing(marked ?? this.#callArea(call, surface.x(call.start), surface.x(call.end)), 'focus');
+  }
+
+  /** A label that is wider than its box goes after the box, or else before it, if the neighbours leave the room. */
+  #labelMarked(boxes: readonly MarkedBox[]): void {
+    const { context, plotWidth } = this.surface;
+    let freeFrom = MARGIN_LEFT;
+    for (const [index, box] of boxes.entries()) {
+      const words = `${box.isCulprit ? '✗ ' : ''}${callWords(box.call)}`;
+      const width = context.measureText(words).width + 16;
+      const freeTo = boxes.at(index + 1)?.x ?? MARGIN_LEFT + plotWidth;
+      const boxEnd = box.x + box.width;
+      const x = [boxEnd, box.x - width].find((left) => freeFrom <= left && left + width <= freeTo);
+      const goesBeside = x !== undefined && width > box.width && box.height >= TEXT_HEIGHT;
+      if (goesBeside) {
+        context.clearRect(x + 6, box.y, width - 12, box.height);
+        this.surface.write(box.isCulprit ? 'bad' : 'text', words, x + 8, box.y + box.height / 2);
+      } else this.#writeInside(box, () => words);
+      freeFrom = goesBeside ? Math.max(boxEnd, x + width) : boxEnd;
+    }
+  }
+
+  #drawRing({ x, y, width, height }: Area, ink: ColourName): void {
+    const half = RING_WIDTH / 2;
+    this.surface.outline(ink, RING_WIDTH, x - half, y - half, width + RING_WIDTH, height + RING_WIDTH);
   }
 
   /** Names as many lanes as there is room for, those with marked calls first. */
@@ -308,8 +307,8 @@ export class Timeline {
     const marked = new Set(this.#content.marked.map(({ lane }) => lane));
     const taken: number[] = [];
     for (const lane of [...marked, ...this.#content.lanes.keys()]) {
-      const y = (this.#tops[lane] + this.#tops[lane + 1]) / 2 - 1;
-      if (this.#idleLanes.has(lane) || taken.some((other) => Math.abs(other - y) < WORDS_HEIGHT)) continue;
+      const y = (this.#laneTops[lane] + this.#laneTops[lane + 1]) / 2 - 1;
+      if (this.#idleLanes.has(lane) || taken.some((other) => Math.abs(other - y) < TEXT_HEIGHT)) continue;
       taken.push(y);
       const name = this.#content.lanes[lane].table.nameLane(lane);
       this.surface.marginLabel(name, y, marked.has(lane) ? 'text' : 'muted');

@@ -25,6 +25,7 @@ const FIRST_FAILURES = 5;
 const FIRST_RUNS = 50;
 
 export class SuitePage {
+  /** Whether `splitbrain serve` has sent the page. Otherwise it was opened as a file. */
   readonly #served: boolean;
   readonly #list: RunList;
   #runs: readonly SuiteRun[] = [];
@@ -61,20 +62,19 @@ export class SuitePage {
 
   /** The paths of the runs to compare. They stay while the filters change. */
   get #picked(): string[] {
-    return [...new Set(readQuery().getAll('run'))].filter((path) =>
-      this.#runs.some((run) => run.path === path),
-    );
+    const paths = [...new Set(readQuery().getAll('run'))];
+    return paths.filter((path) => this.#runs.some((run) => run.path === path));
   }
 
   /** Only adds options, so that an open list stays as it is. The address may name a value that no run has. */
   #offerValues(select: HTMLSelectElement, chosen: string): void {
     const name = select.name as Exclude<FilterName, 'text'>;
     const values = new Set([chosen, ...this.#runs.flatMap((run) => listFilterValues(run, name))]);
-    for (const value of values.difference(new Set([...select.options].map((option) => option.value))))
-      select.add(
-        new Option(value, value),
-        [...select.options].find((option) => option.value > value),
-      );
+    const offered = new Set([...select.options].map((option) => option.value));
+    for (const value of values.difference(offered)) {
+      const successor = [...select.options].find((option) => option.value > value);
+      select.add(new Option(value, value), successor);
+    }
   }
 
   #onClick(id: string): void {
@@ -89,10 +89,10 @@ export class SuitePage {
     if (control instanceof HTMLInputElement && type === 'checkbox') {
       const others = this.#picked.filter((path) => path !== value);
       this.#setQuery('run', control.checked ? [...others, value] : others);
-    } else this.#setQuery(name, value === '' ? [] : [value], type === 'search');
+    } else this.#setQuery(name, value === '' ? [] : [value], { isTyped: type === 'search' });
   }
 
-  #setQuery(field: string, values: readonly string[], isTyped = false): void {
+  #setQuery(field: string, values: readonly string[], { isTyped = false } = {}): void {
     const url = new URL(location.href);
     url.searchParams.delete(field);
     for (const value of values) url.searchParams.append(field, value);
@@ -125,14 +125,18 @@ export class SuitePage {
    * Updates the table. Only the filters for commit, runtime and suite change its counts. If the verdict filter did too,
    * a cell that passed would read "not tested".
    */
-  #showMatrix(targets: ReadonlyMap<string, unknown>, { commit, runtime, suite, ...others }: Filter): void {
+  #showMatrix(
+    shownTargets: ReadonlyMap<string, unknown>,
+    { commit, runtime, suite, ...others }: Filter,
+  ): void {
     const scope = { commit, runtime, suite };
     const counted = groupByTarget(this.#runs.filter((run) => matches(run, scope)));
     const [head, ...rows] = document.querySelectorAll<HTMLTableRowElement>('#matrix tr');
     for (const row of rows) {
       const [{ textContent: target }, ...cells] = row.cells;
-      row.hidden = !targets.has(target);
-      for (const cell of row.hidden ? [] : cells) {
+      row.hidden = !shownTargets.has(target);
+      if (row.hidden) continue;
+      for (const cell of cells) {
         const { family } = head.cells[cell.cellIndex].dataset;
         const runs = filterByFamily(family, counted.get(target) ?? []);
         cell.replaceChildren(link(tallyRuns(runs).signs, cellAttributes(runs, family, scope, this.#served)));
@@ -141,7 +145,7 @@ export class SuitePage {
     const isPartlyFiltered = Object.keys(others).some((name) => name !== 'target');
     const remark = isPartlyFiltered ? 'The counts obey only the filters for runtime, commit and suite.' : '';
     element('matrix-shown', HTMLElement).textContent =
-      rows.length > 0 && targets.size === 0 ? 'No target matches the filters.' : remark;
+      rows.length > 0 && shownTargets.size === 0 ? 'No target matches the filters.' : remark;
   }
 }
 
@@ -150,6 +154,7 @@ function showFailures(runs: readonly SuiteRun[], { failure, status }: Filter): v
   const items = [...document.querySelectorAll<HTMLElement>('#failures .failure')];
   if (items.length === 0) return;
   const matching = items.filter(({ dataset }) => {
+    // Each failure has the link to its runs, which is a filter. The page's filter must not contradict it.
     const itemFilter = readFilter(new URL(dataset.runs ?? '', location.href).searchParams);
     const isWanted =
       (failure ?? itemFilter.failure) === itemFilter.failure &&

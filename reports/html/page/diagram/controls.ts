@@ -28,6 +28,7 @@ import { faultSelection, itemSelection, momentSelection, type Selection } from '
 
 /** Number of items in view around a selection. With more, few arrows have room for a label. */
 const IN_VIEW = { least: 20, most: 70 } as const;
+/** The view may always begin this long before a selection. */
 const CONTEXT_NS = 20e6;
 
 /** A shrunk run ends with its culprit, whose marks would be cut off at the edge. */
@@ -74,7 +75,7 @@ export class DiagramControls {
   }
 
   /** `timeline` is the view of the timeline, for the buttons that go from one to the other. */
-  start(timeline: TimeView, address: Address, filtered: () => void): void {
+  start(timeline: TimeView, address: Address, onFiltered: () => void): void {
     const { node, type, text, boxes } = this.#controls;
     fillSelect(node, this.#nodes);
     fillSelect(type, [...new Set(this.#allItems.all.map((item) => item.type))].sort());
@@ -86,7 +87,7 @@ export class DiagramControls {
     };
     bindControls(address, fields, () => {
       this.#filter();
-      filtered();
+      onFiltered();
     });
     this.view.onChange(this.#scheduleDraw);
     onClick('diagram-in', () => this.view.zoom(0.5));
@@ -146,7 +147,7 @@ export class DiagramControls {
     this.#diagram.set({ items, selection: this.#selection });
     this.#diagram.draw();
     this.#list.show(items);
-    const many = this.#diagram.crowded
+    const many = this.#diagram.isCrowded
       ? `; zoom in to fewer than ${ARROWS_MAX} to see individual events`
       : '';
     element('diagram-count', HTMLElement).textContent = `${formatCount(items.length)} events in view${many}`;
@@ -164,6 +165,7 @@ export class DiagramControls {
     return fault ? faultSelection(fault) : momentSelection(this.#diagram.surface.timeAt(x));
   }
 
+  /** Selects the neighbouring item in time or on the next lane. Without a selected item, selects the first in view. */
   #step(direction: 1 | -1, where: 'time' | 'lane'): void {
     const { all } = this.#filteredItems;
     const selected = this.#selection?.item;

@@ -64,13 +64,13 @@ export class Diagram {
     this.#content = { ...this.#content, ...change };
   }
 
-  get crowded(): boolean {
+  get isCrowded(): boolean {
     return this.#content.items.length > ARROWS_MAX;
   }
 
   /** The item at this point of the canvas, or the nearest one within a few pixels. */
   hit(x: number, y: number): TraceItem | undefined {
-    if (this.crowded || x < MARGIN_LEFT) return undefined;
+    if (this.isCrowded || x < MARGIN_LEFT) return undefined;
     let best: TraceItem | undefined;
     let nearest = HIT_DISTANCE;
     for (const item of this.#content.items) {
@@ -102,11 +102,12 @@ export class Diagram {
       drawFaultRows(surface, this.#faultRows, AXIS_HEIGHT, selection?.fault);
       surface.line({ x1: 0, y1: this.#clientsY, x2: surface.width, y2: this.#clientsY }, 'line', 1);
       for (const node of nodes) this.#drawLane(node);
-      if (this.crowded) this.#drawHistograms(items);
+      if (this.isCrowded) this.#drawHistograms(items);
       else this.#drawItems(items);
       if (selection?.item !== undefined) this.#drawSelected(selection.item, labels);
       for (const node of nodes) this.#labelRoles(node, labels);
-      if (!this.crowded) for (const item of items) if (item !== selection?.item) this.#label(item, labels);
+      const unselected = this.isCrowded ? [] : items.filter((item) => item !== selection?.item);
+      for (const item of unselected) this.#label(item, labels);
     });
     surface.marginLabel('clients', this.#clientsY, 'muted');
     for (const node of nodes) surface.marginLabel(node, this.#laneY(this.#laneIndex(node)), 'text');
@@ -132,21 +133,21 @@ export class Diagram {
       return { x1, y1: y, x2: x1, y2: y };
     }
     const y2 = this.#laneY(this.#laneIndex(to));
+    const x2 = this.surface.x(end);
+    if (hasArrived(item)) return { x1, y1, x2: Math.max(x2, x1), y2 };
     // A message that was lost at once still gets a short line, which shows its direction.
-    const share = isLost(item) || item.fate === undefined ? LOST_SHARE : 1;
-    return { x1, y1, x2: Math.max(this.surface.x(end), share < 1 ? x1 + 6 : x1), y2: y1 + (y2 - y1) * share };
+    return { x1, y1, x2: Math.max(x2, x1 + 6), y2: y1 + (y2 - y1) * LOST_SHARE };
   }
 
   #shadeFaults(faults: readonly FaultRecord[]): void {
-    const { context } = this.surface;
-    context.fillStyle = colour('fault-band');
     for (const { start, end = this.#view.max, nodes } of faults) {
       const x = this.surface.x(start);
+      const width = Math.max(1, this.surface.x(end) - x);
       for (const node of nodes) {
         const place = this.#laneIndices.get(node);
         if (place === undefined) continue;
         const y = this.#laneY(place) - this.#laneHeight / 2;
-        context.fillRect(x, y + 1, Math.max(1, this.surface.x(end) - x), this.#laneHeight - 2);
+        this.surface.fill('fault-band', x, y + 1, width, this.#laneHeight - 2);
       }
     }
   }
@@ -156,7 +157,7 @@ export class Diagram {
     this.surface.line({ x1: 0, y1: y, x2: this.surface.width, y2: y }, 'muted', 1);
     const { away, roles } = this.#content.spans.get(node) ?? { away: [], roles: [] };
     for (const span of roles.filter(isLeading)) this.#drawLeading(span, y);
-    for (const span of away) this.#drawAway(span, y);
+    for (const span of away) this.#drawAbsence(span, y);
   }
 
   #drawLeading(span: Span, y: number): void {
@@ -184,7 +185,8 @@ export class Diagram {
     else if (item.kind === 'message') labels.writeAlong(item.type, 'text', segment);
   }
 
-  #drawAway(span: Span, y: number): void {
+  /** A bar over the lane while the node was down or paused. */
+  #drawAbsence(span: Span, y: number): void {
     const { from, to } = this.#visibleExtent(span);
     if (to <= from) return;
     const { context } = this.surface;
@@ -214,9 +216,9 @@ export class Diagram {
     const segment = this.#segment(item);
     const lost = isLost(item);
     this.surface.context.globalAlpha = isSparse || lost ? 0.9 : 0.55;
-    this.surface.line(segment, lost ? 'fault' : 'ok', 1.2, item.fate === undefined ? [4, 3] : []);
+    this.surface.line(segment, lost ? 'fault' : 'ok', 1.2, chooseDash(item));
     if (lost) this.#drawCross(segment.x2, segment.y2);
-    else if (item.fate !== undefined) this.#drawArrowhead(segment);
+    else if (hasArrived(item)) this.#drawArrowhead(segment);
     this.surface.context.globalAlpha = 1;
   }
 
@@ -227,8 +229,8 @@ export class Diagram {
       case 'request':
       case 'reply':
         if (isSparse) this.surface.line({ x1: x, y1: this.#clientsY, x2: x, y2: y }, 'line', 1);
-        this.#drawTriangle(x, kind === 'request' ? this.#clientsY + 4 : this.#clientsY, kind, true);
-        this.#drawTriangle(x, y, kind, kind === 'request' || fate === 'answer');
+        this.#drawTriangle(x, kind === 'request' ? this.#clientsY + 4 : this.#clientsY, kind, 'filled');
+        this.#drawTriangle(x, y, kind, kind === 'request' || fate === 'answer' ? 'filled' : 'hollow');
         return;
       case 'disk': {
         const failed = typeof content === 'object' && content !== null && 'error' in content;
@@ -272,8 +274,8 @@ export class Diagram {
     if (item.to === undefined) {
       this.surface.outline('focus', 2.5, segment.x1 - 7, segment.y1 - 7, 14, 14);
     } else {
-      this.surface.line(segment, 'focus', 3, item.fate === undefined ? [4, 3] : []);
-      if (item.fate !== undefined && !isLost(item)) this.#drawArrowhead(segment, 9, 'focus');
+      this.surface.line(segment, 'focus', 3, chooseDash(item));
+      if (hasArrived(item)) this.#drawArrowhead(segment, 9, 'focus');
     }
     this.#label(item, labels);
   }
@@ -296,7 +298,7 @@ export class Diagram {
   }
 
   /** Points down for a request and up for an answer. An answer other than success is hollow. */
-  #drawTriangle(x: number, y: number, kind: 'request' | 'reply', filled: boolean): void {
+  #drawTriangle(x: number, y: number, kind: 'request' | 'reply', style: 'filled' | 'hollow'): void {
     const { context } = this.surface;
     const tip = kind === 'request' ? 4 : -4;
     context.beginPath();
@@ -306,11 +308,12 @@ export class Diagram {
     context.closePath();
     context.strokeStyle = context.fillStyle = colour('info');
     context.lineWidth = 1.2;
-    if (filled) context.fill();
+    if (style === 'filled') context.fill();
     else context.stroke();
   }
 }
 
+/** How far below its lane's line the mark of an item is drawn. */
 const Y_OFFSETS: Readonly<Record<TraceItem['kind'], number>> = {
   message: 0,
   request: -8,
@@ -320,6 +323,10 @@ const Y_OFFSETS: Readonly<Record<TraceItem['kind'], number>> = {
   disk: 9,
   timer: 5,
 };
+
+const isInTransit = ({ fate }: TraceItem): boolean => fate === undefined;
+const hasArrived = (message: TraceItem): boolean => !isInTransit(message) && !isLost(message);
+const chooseDash = (message: TraceItem): number[] => (isInTransit(message) ? [4, 3] : []);
 
 function distanceTo({ x1, y1, x2, y2 }: Segment, x: number, y: number): number {
   const dx = x2 - x1;

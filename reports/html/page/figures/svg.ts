@@ -33,6 +33,7 @@ export function traceToSvg(figure: Element, title: string, background: string): 
   return new XMLSerializer().serializeToString(svg).replaceAll(/[\p{Cs}\uFFFE\uFFFF]/gu, '\uFFFD');
 }
 
+/** Numbers in the attributes are cut to two decimals. */
 function tag(name: string, attributes: Attributes, ...children: readonly (Element | string)[]): Element {
   const made = document.createElementNS('http://www.w3.org/2000/svg', name);
   for (const [key, value] of Object.entries(attributes))
@@ -101,8 +102,9 @@ function polygonPath({ x, y, width, height }: DOMRect, clipPath: string): string
   if (!clipPath.startsWith('polygon')) return undefined;
   // The lengths alternate between x and y. Each is in pixels or percent, and may have pixels subtracted from it.
   const numbers = [...clipPath.matchAll(/([\d.]+)(%|px)(?: - ([\d.]+)px)?/g)].map((match, index) => {
+    const [, amount, unit, subtracted = 0] = match;
     const [start, length] = index % 2 === 0 ? [x, width] : [y, height];
-    return start + Number(match[1]) * (match[2] === '%' ? length / 100 : 1) - Number(match.at(3) ?? 0);
+    return start + Number(amount) * (unit === '%' ? length / 100 : 1) - Number(subtracted);
   });
   return `${numbers.join(' ')}Z`;
 }
@@ -111,6 +113,7 @@ function polygonPath({ x, y, width, height }: DOMRect, clipPath: string): string
 function paint(what: 'fill' | 'stroke', colour: string): Attributes | undefined {
   const numbers = colour.match(/[\d.]+/g)?.map(Number) ?? [];
   const opacity = numbers.at(3);
+  // Mixed colours are computed as `color(srgb …)`, whose parts go from 0 to 1.
   const rgb = numbers.slice(0, 3).map((part) => Math.round(colour.startsWith('color(') ? 255 * part : part));
   return opacity === 0 ? undefined : { [what]: `rgb(${rgb.join(',')})`, [`${what}-opacity`]: opacity };
 }
@@ -119,6 +122,7 @@ function paint(what: 'fill' | 'stroke', colour: string): Attributes | undefined 
 function traceText(node: Text, style: CSSStyleDeclaration): Element[] {
   const lines: Range[] = [];
   let lastTop = -Infinity;
+  // The browser does not say where it has wrapped the text. A letter that lies lower than the last one begins a line.
   for (const { 0: letter, index } of node.data.matchAll(/\S/gu)) {
     const range = new Range();
     range.setStart(node, index);

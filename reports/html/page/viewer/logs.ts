@@ -13,10 +13,13 @@ import { includesTime, periodSelection, type Selection } from './selection.ts';
 const PAGE_LINES = 100;
 /** The share of the table's height above the selected moment. What led to it matters more than what followed. */
 const BEFORE_SHARE = 0.7;
+/** In the order of the options of the level's filter. */
 const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
 
 /** The field of the address with the table's first line, if the reader has turned the page. */
 const FIRST_LINE = 'log-line';
+
+const toNanos = ({ ms }: LogLine): number => ms * 1e6;
 
 export class LogTable {
   readonly #allLines: readonly LogLine[];
@@ -63,17 +66,17 @@ export class LogTable {
 
   selectionAt(place: number): Selection | undefined {
     if (!(place in this.#allLines)) return undefined;
-    const { node, event, ms } = this.#allLines[place];
-    return periodSelection(`log-${place}`, `${node} logged ${event}`, ms * 1e6);
+    const line = this.#allLines[place];
+    return periodSelection(`log-${place}`, `${line.node} logged ${line.event}`, toNanos(line));
   }
 
   show(selection: Selection | undefined): void {
     if (selection !== this.#selection) this.#forgetPage();
     this.#selection = selection;
     const firstInAddress = Number.parseInt(this.#address.get(FIRST_LINE) ?? '') - 1;
-    this.#draw(
-      firstInAddress in this.#filteredLines ? firstInAddress : this.#findMoment() - PAGE_LINES * BEFORE_SHARE,
-    );
+    const firstBySelection =
+      selection === undefined ? 0 : this.#findLineAfter(selection) - PAGE_LINES * BEFORE_SHARE;
+    this.#draw(firstInAddress in this.#filteredLines ? firstInAddress : firstBySelection);
     const now = this.#body.querySelector<HTMLElement>('.now');
     const frame = this.#frame;
     const top = now && now.getBoundingClientRect().top - frame.getBoundingClientRect().top + frame.scrollTop;
@@ -87,11 +90,11 @@ export class LogTable {
   #filter(): void {
     const node = this.#node.value || this.#pageFilterNode;
     const text = this.#text.value.trim().toLowerCase();
-    const level = this.#level.selectedIndex;
+    const leastLevel = this.#level.selectedIndex;
     this.#filteredLines = this.#allLines.filter(
       (line) =>
         (node === undefined || line.node === node) &&
-        LEVELS.indexOf(line.level) >= level &&
+        LEVELS.indexOf(line.level) >= leastLevel &&
         (text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text)),
     );
     const found = this.#filteredLines.length;
@@ -100,11 +103,10 @@ export class LogTable {
       found === 0 ? `No line matches the filters (${share})` : `${share} lines`;
   }
 
-  /** The position of the first line after the selected moment, or -1 without a selection. */
-  #findMoment(): number {
-    if (this.#selection === undefined) return -1;
-    const untilThen = { ...this.#selection, from: -Infinity, to: this.#selection.at };
-    const isLater = (place: number): boolean => !includesTime(untilThen, this.#filteredLines[place].ms * 1e6);
+  /** The position of the first filtered line after the selection's moment. */
+  #findLineAfter(selection: Selection): number {
+    const untilThen = { ...selection, from: -Infinity, to: selection.at };
+    const isLater = (place: number): boolean => !includesTime(untilThen, toNanos(this.#filteredLines[place]));
     return firstIndexWhere(0, this.#filteredLines.length, isLater);
   }
 
@@ -117,14 +119,11 @@ export class LogTable {
 
   #draw(first: number): void {
     this.#first = Math.max(0, first);
-    const rows = this.#filteredLines
-      .slice(this.#first, this.#first + PAGE_LINES)
-      .map((line) => this.#row(line));
-    const moment = this.#findMoment() - this.#first;
-    if (this.#selection !== undefined && moment >= 0 && moment <= rows.length) {
-      const { at, title } = this.#selection;
-      const cell = Object.assign(make('td', {}, `▶ ${formatSeconds(at)}: ${title}`), { colSpan: 5 });
-      rows.splice(moment, 0, make('tr', { className: 'now' }, cell));
+    const lines = this.#filteredLines.slice(this.#first, this.#first + PAGE_LINES);
+    const rows = lines.map((line) => this.#row(line));
+    if (this.#selection !== undefined) {
+      const place = this.#findLineAfter(this.#selection) - this.#first;
+      if (place >= 0 && place <= rows.length) rows.splice(place, 0, momentRow(this.#selection));
     }
     this.#body.replaceChildren(...rows);
     this.#earlier.hidden = this.#first === 0;
@@ -138,7 +137,7 @@ export class LogTable {
       this.#choose(this.selectionAt(this.#allLines.indexOf(line)));
       this.#frame.focus();
     });
-    const isDuring = this.#selection !== undefined && includesTime(this.#selection, ms * 1e6);
+    const isDuring = this.#selection !== undefined && includesTime(this.#selection, toNanos(line));
     return make(
       'tr',
       { className: `level-${level}${isDuring ? ' during' : ''}` },
@@ -149,4 +148,9 @@ export class LogTable {
       make('td', { className: 'wide' }, fields),
     );
   }
+}
+
+function momentRow({ at, title }: Selection): HTMLTableRowElement {
+  const cell = Object.assign(make('td', {}, `▶ ${formatSeconds(at)}: ${title}`), { colSpan: 5 });
+  return make('tr', { className: 'now' }, cell);
 }

@@ -17,7 +17,7 @@ const STEPS_AROUND = 60;
 const MARKED_MAX = 50;
 const PAGE_STEPS = 10;
 
-export interface StepLook {
+export interface StepStyle {
   readonly isMarked: boolean;
   readonly isCulprit: boolean;
   readonly hasCode: boolean;
@@ -25,8 +25,14 @@ export interface StepLook {
 
 interface StepHandlers {
   choose(step: Selection): void;
-  findLook(step: Selection): StepLook;
+  findStyle(step: Selection): StepStyle;
 }
+
+/**
+ * A step's code is one integer, so that a million steps fit into a typed array. A call's code is its row. The other
+ * steps have negative codes. This function converts their position to their code, and back.
+ */
+const flipOther = (positionOrCode: number): number => -1 - positionOrCode;
 
 export class StepList {
   readonly frame = element('step-list', HTMLElement);
@@ -34,12 +40,12 @@ export class StepList {
   /** The steps that are not operations, in order of time. */
   readonly #others: readonly Selection[];
   readonly #handlers: StepHandlers;
-  /** For each step its row in the table of calls, or `~place` for a place in `#others`. */
+  /** The codes of the steps that pass the filters, in order of time. */
   #order = new Int32Array();
   #markedRows: readonly number[] = [];
   #selection: Selection | undefined;
-  /** The position around which the list was drawn. Infinity makes the next `show` draw it again. */
-  #drawnAround = Infinity;
+  /** The position around which the list was drawn. Undefined if the list is out of date. */
+  #drawnAround: number | undefined;
 
   constructor(calls: CallTable, others: readonly Selection[], handlers: StepHandlers) {
     this.#calls = calls;
@@ -67,7 +73,7 @@ export class StepList {
       const time = row < length ? starts[row] : Infinity;
       for (; other < this.#others.length && this.#others[other].from <= time; other++) {
         const { repeat } = this.#others[other];
-        if (repeat === undefined || isRepeatShown(repeat)) order[count++] = ~other;
+        if (repeat === undefined || isRepeatShown(repeat)) order[count++] = flipOther(other);
       }
       if (row < length && isShown(row)) order[count++] = row;
     }
@@ -78,13 +84,15 @@ export class StepList {
   /** Keeps these calls in the list, however far they are from the selection. Takes effect at the next `show`. */
   mark(rows: readonly number[]): void {
     this.#markedRows = rows.slice(-MARKED_MAX);
-    this.#drawnAround = Infinity;
+    this.#drawnAround = undefined;
   }
 
   show(selection: Selection | undefined): void {
     this.#selection = selection;
     const { position, isListed } = this.#locate();
-    if (Math.abs(position - this.#drawnAround) > STEPS_AROUND / 2) this.#draw(position);
+    const isDrawn =
+      this.#drawnAround !== undefined && Math.abs(position - this.#drawnAround) <= STEPS_AROUND / 2;
+    if (!isDrawn) this.#draw(position);
     const id = `step-${position}`;
     for (const line of this.frame.children) line.ariaSelected = String(isListed && line.id === id);
     if (isListed) this.frame.setAttribute('aria-activedescendant', id);
@@ -97,6 +105,7 @@ export class StepList {
   #locate(): { position: number; isListed: boolean } {
     const selection = this.#selection;
     if (selection === undefined) return { position: 0, isListed: false };
+    // Links make their own selections, so a step is found by its fields and not by identity.
     const other = this.#others.findIndex(
       ({ fault, repeat, title, at }) =>
         fault === selection.fault &&
@@ -104,7 +113,7 @@ export class StepList {
         title === selection.title &&
         at === selection.at,
     );
-    const code = selection.call?.row ?? (other === -1 ? undefined : ~other);
+    const code = selection.call?.row ?? (other === -1 ? undefined : flipOther(other));
     const position = code === undefined ? -1 : this.#order.indexOf(code);
     if (position !== -1) return { position, isListed: true };
     const isLater = (place: number): boolean => this.#stepAt(place).from > selection.at;
@@ -122,7 +131,7 @@ export class StepList {
 
   #stepAt(position: number): Selection {
     const code = this.#order[position];
-    return code < 0 ? this.#others[~code] : callSelection(this.#calls.at(code));
+    return code < 0 ? this.#others[flipOther(code)] : callSelection(this.#calls.at(code));
   }
 
   #draw(middle: number): void {
@@ -130,11 +139,10 @@ export class StepList {
     const count = this.#order.length;
     const near = Array.from({ length: 2 * STEPS_AROUND + 1 }, (_, index) => middle - STEPS_AROUND + index);
     const marked = this.#markedRows.map((row) => this.#order.indexOf(row));
-    const positions = [...new Set([...near, ...marked])].filter(
-      (position) => position >= 0 && position < count,
-    );
+    const positions = [...new Set([...near, ...marked])].filter((place) => place >= 0 && place < count);
     const lines: HTMLElement[] = [];
     let next = 0;
+    // The last round, at `count`, only adds the gap after the last line.
     for (const position of [...positions.sort((a, b) => a - b), count]) {
       const words = `… ${formatCount(position - next)} more`;
       // A click on a gap selects its step that is nearest to the selection.
@@ -149,7 +157,7 @@ export class StepList {
   #line(position: number): HTMLElement {
     const step = this.#stepAt(position);
     const { call, fault, repeat, title, from } = step;
-    const { isMarked, isCulprit, hasCode } = this.#handlers.findLook(step);
+    const { isMarked, isCulprit, hasCode } = this.#handlers.findStyle(step);
     const kind = call?.outcome ?? repeat?.type ?? (fault === undefined ? 'event' : 'fault');
     const sender = isSentByAudit(step) ? 'audit' : call && `process ${call.invoke.process}`;
     const who = sender && [sender, call ? nodeOf(call) : repeat?.node].filter(Boolean).join(' · ');

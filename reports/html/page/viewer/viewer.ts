@@ -28,9 +28,19 @@ import { StepList } from './step-list.ts';
 
 /** The elements to which ../../viewer/links.ts has given something to select. */
 const LINKS = '[data-operation], [data-fault], [data-from]';
+const PROBLEM_LINKS = '[data-operations]';
+/** The link to the problem that has failed the run. */
 const FAILURE_ID = 'show-failure';
 /** A period without operations is shown with this share of the run around it, at least. */
 const CONTEXT_SHARE = 0.05;
+
+/** The problem that the reader looks at. Its calls stand out, whatever is selected. */
+interface MarkedProblem {
+  readonly link: HTMLElement;
+  readonly calls: readonly PlacedCall[];
+  /** What is drawn red: the problem's impossible operations, or its period if it has no operations. */
+  readonly culprits: readonly Selection[];
+}
 
 export class Viewer {
   readonly view: TimeView;
@@ -45,15 +55,12 @@ export class Viewer {
   readonly #moment: MomentPanel;
   readonly #diagram: DiagramControls | undefined;
   readonly #audit: Audit | undefined;
-  readonly #schedule: () => void;
-  readonly #problemLinks = [...document.querySelectorAll<HTMLElement>('[data-operations]')];
-  #markedProblem: HTMLElement | undefined;
+  readonly #scheduleDraw: () => void;
+  readonly #problemLinks = [...document.querySelectorAll<HTMLElement>(PROBLEM_LINKS)];
+  #marked: MarkedProblem | undefined;
   #filtered = UNFILTERED;
   #lanes: readonly Lane[];
   #selection: Selection | undefined;
-  #markedCalls: readonly PlacedCall[] = [];
-  /** What is drawn red: the problem's impossible operations, or its moment if it has no operations. */
-  #culprits: readonly Selection[] = [];
 
   constructor(data: PageData, calls: CallTable, address: Address) {
     const { faults, problems } = data;
@@ -84,30 +91,30 @@ export class Viewer {
     this.#names = new SelectionNames({ calls, faults, items, steps, logs: this.#moment.logs });
     this.#steps = new StepList(calls, [...faults.map(faultSelection), ...steps], {
       choose: select,
-      findLook: (step) => ({
-        isMarked: this.#markedCalls.some(({ row }) => row === step.call?.row),
+      findStyle: (step) => ({
+        isMarked: this.#marked?.calls.some(({ row }) => row === step.call?.row) ?? false,
         isCulprit: this.#isCulprit(step),
         hasCode: step.fault === undefined && this.#moment.findCode(step).length > 0,
       }),
     });
-    this.#schedule = createRedrawScheduler(this.#timeline.surface.canvas, () => this.#drawTimeline());
+    this.#scheduleDraw = createRedrawScheduler(this.#timeline.surface.canvas, () => this.#drawTimeline());
     this.#filters = new Filters(calls, data);
   }
 
-  /** Opens at what the address names. `filtered` gets the calls that pass the filters, now and at each change. */
-  start(filtered: (completed: Completed) => void): void {
+  /** Opens at what the address names. `onFiltered` gets the calls that pass the filters, now and at each change. */
+  start(onFiltered: (completed: Completed) => void): void {
     const updateCompleted = (isShown?: RowFilter): void => {
       const completed = byCompletion(this.#calls, isShown);
       this.#overview.setCalls(completed);
-      filtered(completed);
+      onFiltered(completed);
     };
     updateCompleted();
     this.#diagram?.start(this.view, this.#address, () => this.#writeAddress());
     this.#filters.start(this.#address, (change) => {
       updateCompleted(change.isShown);
-      this.#filter(change);
+      this.#applyFilters(change);
     });
-    this.view.onChange(this.#schedule);
+    this.view.onChange(this.#scheduleDraw);
     for (const view of [this.view, this.#diagram?.view]) view?.onChange(() => this.#writeAddress());
     this.#listenToTimeline();
     this.#listenToPage();
@@ -128,7 +135,7 @@ export class Viewer {
     this.#overview.draw();
   }
 
-  #filter(filtered: Filtered): void {
+  #applyFilters(filtered: Filtered): void {
     const { isShown, node } = filtered;
     this.#filtered = filtered;
     this.#lanes = toLanes(this.#calls, isShown);
@@ -143,11 +150,10 @@ export class Viewer {
 
   /** Also writes the periods in view, because they depend on how the reader reached the selection. */
   #writeAddress(): void {
-    const isDefault = this.#markedProblem === undefined || this.#markedProblem.id === FAILURE_ID;
+    const link = this.#marked?.link;
+    const isDefault = link === undefined || link.id === FAILURE_ID;
     this.#address.set({
-      marked: isDefault
-        ? undefined
-        : String(this.#problemLinks.findIndex((link) => link === this.#markedProblem)),
+      marked: isDefault ? undefined : String(this.#problemLinks.indexOf(link)),
       select: this.#names.name(this.#selection),
       zoom: this.view.field,
       'messages-zoom': this.#diagram?.view.field,
@@ -161,31 +167,29 @@ export class Viewer {
     const problem = named ?? this.#problemLinks.find(({ id }) => id === FAILURE_ID);
     this.view.reset();
     this.#diagram?.showStart();
-    this.#mark(undefined, [], []);
-    if (problem !== undefined) this.#followLink(problem);
-    const selection = this.#names.find(address.get('select'), problem && this.#selection);
-    if (problem === undefined || selection !== this.#selection) this.#select(selection);
+    this.#mark(undefined);
+    // Showing a problem selects its culprit, which stays selected unless the address names something else.
+    if (problem !== undefined) this.#showProblem(problem);
+    const culprit = problem && this.#selection;
+    const selection = this.#names.find(address.get('select'), culprit);
+    const isSelectedAlready = culprit !== undefined && selection === culprit;
+    if (!isSelectedAlready) this.#select(selection);
     this.view.showField(address.get('zoom'));
     this.#diagram?.view.showField(address.get('messages-zoom'));
   }
 
-  #mark(
-    problem: HTMLElement | undefined,
-    calls: readonly PlacedCall[],
-    culprits: readonly Selection[],
-  ): void {
-    this.#markedProblem = problem;
-    this.#markedCalls = calls;
-    this.#culprits = culprits;
-    this.#steps.mark(calls.map(({ row }) => row));
+  #mark(problem: MarkedProblem | undefined): void {
+    this.#marked = problem;
+    this.#steps.mark(problem?.calls.map(({ row }) => row) ?? []);
   }
 
   #isCulprit({ call, title, at, to, isOutage }: Selection): boolean {
-    // All outages end with the audit, and one problem names them all.
-    if (isOutage === true) return Number(this.#markedProblem?.dataset.until) === to;
-    return this.#culprits.some((culprit) =>
-      call === undefined ? culprit.title === title && culprit.at === at : culprit.call?.row === call.row,
-    );
+    if (this.#marked === undefined) return false;
+    const { link, culprits } = this.#marked;
+    // One problem reports all outages of the audit. It lasts until the audit ends, and so does each of them.
+    if (isOutage === true) return Number(link.dataset.until) === to;
+    if (call !== undefined) return culprits.some((culprit) => culprit.call?.row === call.row);
+    return culprits.some((culprit) => culprit.title === title && culprit.at === at);
   }
 
   #select(selection: Selection | undefined): void {
@@ -203,7 +207,8 @@ export class Viewer {
     const selection = this.#selection;
     const { call, fault, repeat } = selection ?? {};
     const { isShown, isRepeatShown } = this.#filtered;
-    this.#timeline.set({ selection, isShown, marked: this.#markedCalls.filter(({ row }) => isShown(row)) });
+    const marked = this.#marked?.calls.filter(({ row }) => isShown(row)) ?? [];
+    this.#timeline.set({ selection, isShown, marked });
     this.#moment.show(selection, {
       isCulprit: selection !== undefined && this.#isCulprit(selection),
       isHidden: call === undefined ? repeat !== undefined && !isRepeatShown(repeat) : !isShown(call.row),
@@ -217,32 +222,55 @@ export class Viewer {
           : Number(operation) === call?.invoke.index;
       link.classList.toggle('selected', isSelected);
     }
-    this.#schedule();
+    this.#scheduleDraw();
   }
 
-  /** Selects what an element's data attributes name, and fits the timeline to it. Returns the calls that it names. */
-  #followLink(link: HTMLElement): PlacedCall[] {
-    const { operation, fault, operations, culprits = '', until } = link.dataset;
-    const findCalls = (indices = ''): PlacedCall[] =>
-      indices === '' ? [] : this.#calls.named(new Set(indices.split(',').map(Number)));
-    const calls = findCalls(operations ?? operation);
+  /** `indices` is an attribute with history indices, such as `3,17`. */
+  #findCalls(indices = ''): PlacedCall[] {
+    return indices === '' ? [] : this.#calls.named(new Set(indices.split(',').map(Number)));
+  }
+
+  /** Marks the link's problem, fits the timeline to it, and selects its last culprit. Returns the problem's calls. */
+  #showProblem(link: HTMLElement): PlacedCall[] {
+    const { operations, culprits = '', until } = link.dataset;
+    const period = this.#names.readLink(link);
+    const calls = this.#findCalls(operations);
     const blamed = calls.filter(({ invoke }) => culprits.split(',').includes(String(invoke.index)));
     const call = blamed.at(-1) ?? calls.at(-1);
-    let selection = call === undefined ? this.#names.readLink(link) : callSelection(call);
+    this.#mark({ link, calls, culprits: call === undefined ? [period] : blamed.map(callSelection) });
+    // A problem with `until` is a state, such as an outage, which lasts longer than its calls.
+    if (call === undefined || until !== undefined) this.#showPeriod(period);
+    else this.view.show(...periodAround(calls));
+    this.#select(call === undefined ? period : callSelection(call));
+    return calls;
+  }
+
+  /** Selects the link's operation, fault or period, and brings it into view. Returns the call that it names, if any. */
+  #showItem(link: HTMLElement): PlacedCall[] {
+    const { operation, fault, until } = link.dataset;
+    const calls = this.#findCalls(operation);
+    let selection = calls.length === 0 ? this.#names.readLink(link) : callSelection(calls[0]);
     if (fault !== undefined) selection = faultSelection(this.#faults[Number(fault)]);
-    // Only the link of a whole problem lists `operations`, and only that of a lasting state has `until`.
-    const isProblem = operations !== undefined;
-    const isLasting = until !== undefined;
-    if (isProblem) this.#mark(link, calls, call === undefined ? [selection] : blamed.map(callSelection));
-    const { from, to } = isLasting ? this.#names.readLink(link) : selection;
-    if (isProblem && calls.length > 0 && !isLasting) this.view.show(...periodAround(calls));
-    else if (isProblem || from < this.view.from || to > this.view.to) {
-      const end = Math.min(to, this.view.max);
-      const margin = Math.max((end - from) / 5, this.view.max * CONTEXT_SHARE);
-      this.view.show(from - margin, end + margin);
-    }
+    const period = until === undefined ? selection : this.#names.readLink(link);
+    if (period.from < this.view.from || period.to > this.view.to) this.#showPeriod(period);
     this.#select(selection);
     return calls;
+  }
+
+  #showPeriod({ from, to }: Selection): void {
+    const end = Math.min(to, this.view.max);
+    const margin = Math.max((end - from) / 5, this.view.max * CONTEXT_SHARE);
+    this.view.show(from - margin, end + margin);
+  }
+
+  /** Returns the calls that the reader must now be able to see. */
+  #followLink(link: HTMLElement): PlacedCall[] {
+    if (link.matches(PROBLEM_LINKS)) return this.#showProblem(link);
+    // What is red in a problem's figure or table must also be red in the viewer, so that problem is marked first.
+    const section = link.closest('.problem, .first-screen');
+    const problem = section?.querySelector<HTMLElement>(`.actions ${PROBLEM_LINKS}`);
+    const problemCalls = problem ? this.#showProblem(problem) : [];
+    return [...problemCalls, ...this.#showItem(link)];
   }
 
   #listenToPage(): void {
@@ -251,16 +279,11 @@ export class Viewer {
     onClick('zoom-all', () => this.view.reset());
     document.addEventListener('click', ({ target }) => {
       const link = target instanceof Element ? target.closest<HTMLElement>(LINKS) : null;
-      // A reader who has marked text in a row wants to copy it.
+      // A reader who has highlighted text in a row wants to copy it.
       if (link === null || (link.tagName !== 'BUTTON' && getSelection()?.type === 'Range')) return;
       goTo(this.#address, 'viewer', this.#steps.frame);
       element('pictures', HTMLElement).scrollTop = 0;
-      // What is red in a problem's figure or table must also be red in the viewer.
-      const problem = link
-        .closest('.problem, .first-screen')
-        ?.querySelector<HTMLElement>('.actions [data-operations]');
-      const around = problem && link.dataset.operations === undefined ? this.#followLink(problem) : [];
-      const calls = [...around, ...this.#followLink(link)];
+      const calls = this.#followLink(link);
       if (!calls.every(({ row }) => this.#filtered.isShown(row))) this.#filters.clear();
     });
   }

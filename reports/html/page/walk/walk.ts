@@ -34,10 +34,11 @@ class Walk {
   readonly #calls: CallTable;
   readonly #address: Address;
   #walk: WalkData;
+  /** The possible steps come first, so their count, `possible`, is the position of the first impossible one. */
   #steps: Steps;
   #current = 0;
-  /** The step around which the picture was drawn. Infinity makes the next move draw it again. */
-  #drawnAround = Infinity;
+  /** The step around which the picture was drawn. Undefined if the picture is out of date. */
+  #drawnAround: number | undefined;
 
   constructor(walks: readonly WalkData[], calls: CallTable, address: Address) {
     const findNamed = (): WalkData =>
@@ -45,9 +46,10 @@ class Walk {
     this.#calls = calls;
     this.#address = address;
     this.#walk = findNamed();
-    this.#steps = this.#open(this.#walk);
+    this.#steps = new Steps(this.#walk, calls);
+    this.#showSubject();
     address.follow(() => {
-      if (findNamed() !== this.#walk) this.#steps = this.#open(findNamed());
+      if (findNamed() !== this.#walk) this.#open(findNamed());
       const step = Number.parseInt(address.get('walk-step') ?? '');
       this.#moveTo(Number.isNaN(step) ? this.#steps.possible : step - 1);
     });
@@ -57,7 +59,7 @@ class Walk {
   /** Takes the reader to the impossible step of this walk. */
   visit(walk: WalkData): void {
     goTo(this.#address, 'walk', this.#picture);
-    this.#steps = this.#open(walk);
+    this.#open(walk);
     this.#moveTo(this.#steps.possible);
   }
 
@@ -71,23 +73,26 @@ class Walk {
     picture.scrollTo(point.offsetLeft - width / 2, point.offsetTop - picture.clientHeight / 2);
   }
 
-  #open(walk: WalkData): Steps {
-    const steps = new Steps(walk, this.#calls);
-    const { f, key, value } = steps.at(steps.count - 1).call.invoke;
-    const subject = isTransaction(f, value) ? 'group of keys' : 'key';
+  #open(walk: WalkData): void {
     this.#walk = walk;
+    this.#steps = new Steps(walk, this.#calls);
+    this.#drawnAround = undefined;
+    this.#showSubject();
+  }
+
+  #showSubject(): void {
+    const { f, key, value } = this.#steps.at(this.#steps.count - 1).call.invoke;
+    const subject = isTransaction(f, value) ? 'group of keys' : 'key';
     element('walk-subject', HTMLElement).textContent =
-      `: problem ${walk.number}${key === undefined ? '' : `, ${subject} ${showKey(key)}`}`;
-    this.#number.max = String(steps.count);
-    this.#drawnAround = Infinity;
-    return steps;
+      `: problem ${this.#walk.number}${key === undefined ? '' : `, ${subject} ${showKey(key)}`}`;
+    this.#number.max = String(this.#steps.count);
   }
 
   #moveTo(wanted: number): void {
     const steps = this.#steps;
     const current = clamp(wanted, 0, steps.count - 1);
     this.#current = current;
-    if (Math.abs(current - this.#drawnAround) > STEPS_AROUND / 2) {
+    if (this.#drawnAround === undefined || Math.abs(current - this.#drawnAround) > STEPS_AROUND / 2) {
       this.#drawnAround = current;
       const from = Math.max(0, current - STEPS_AROUND);
       const to = Math.min(steps.count, current + STEPS_AROUND + 1);
@@ -104,14 +109,11 @@ class Walk {
 
   #listen(): void {
     const by = (distance: number) => () => this.#moveTo(this.#current + distance);
-    const moves = {
-      first: () => this.#moveTo(0),
-      back: by(-1),
-      next: by(1),
-      last: () => this.#moveTo(this.#steps.possible),
-    };
-    for (const [name, move] of Object.entries(moves)) onClick(`walk-${name}`, move);
-    const { first, back, next, last } = moves;
+    const first = (): void => this.#moveTo(0);
+    const last = (): void => this.#moveTo(this.#steps.possible);
+    const back = by(-1);
+    const next = by(1);
+    for (const [name, move] of Object.entries({ first, back, next, last })) onClick(`walk-${name}`, move);
     onKeys(this.#picture, {
       Home: first,
       ArrowLeft: back,

@@ -8,7 +8,7 @@ import { writeJournal } from '../../../../../harness/suite/journal.ts';
 import { Catalogue } from '../../../../../harness/tasks/pages/catalogue.ts';
 import { mergeShards } from '../../../../../harness/tasks/suite/merge.ts';
 import { writeVerdict } from '../../../../../harness/tasks/suite/verdict.ts';
-import { buildHeadline } from '../../../../../reports/suite/suite.ts';
+import { buildHeadline } from '../../../../../reports/suite/headline.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { entryNamed, journalWith, runLine } from '../../../../support/journals.ts';
 import { storeRun } from '../../../../support/store.ts';
