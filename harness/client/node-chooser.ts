@@ -12,7 +12,7 @@ const AWAY_MS_MIN = 1000;
 /**
  * A node that is cut off for long would get no more requests, and its stale reads would go unseen. So a thread that has
  * been away for `awayMs`, which is longer than most faults, *visits* its home even if it avoids that node. It stays
- * through some timeouts, because its writes hang there, and its first read has a new key without values.
+ * through some timeouts, because its writes hang there, and its first read is of a new key that has no stale value.
  */
 const VISIT = { awayMs: 5000, timeouts: 2 };
 /** One thread in this number stays away from a crowded node, because some bugs show only from another node. */
@@ -35,6 +35,7 @@ export class NodeChooser {
   requested: NodeId | undefined;
   /** The node of all operations that name none. */
   pinned: NodeId | undefined;
+  /** How often the thread has left a node. The moves since it was last at home decide its next node. */
   moveCount = 0;
   readonly #thread: number;
   readonly #options: NodeChoiceOptions;
@@ -44,7 +45,6 @@ export class NodeChooser {
   #visit: { readonly timeoutsLeft: number } | undefined;
   /** Whether the thread has skipped the node whose turn it was, because it avoids that node. */
   #wasDiverted = false;
-  #latestKey: Invocation['key'];
   #avoided: readonly NodeId[] = [];
 
   constructor(thread: number, options: NodeChoiceOptions) {
@@ -104,11 +104,9 @@ export class NodeChooser {
    * Whether the thread should go home before an operation on this key, and for how long. It moves only between two
    * keys, because a lock or a delivery may last as long as its connection.
    */
-  planReturn(key: Invocation['key']): 'stay' | 'visit' | undefined {
+  planReturn(key: Invocation['key'], previousKey: Invocation['key']): 'stay' | 'visit' | undefined {
     const { cluster, mayReturn } = this.#options;
     if (mayReturn === undefined) return undefined;
-    const previousKey = this.#latestKey;
-    this.#latestKey = key;
     const isAway = this.moveCount > this.#moveCountAtHome || this.#wasDiverted;
     if (!isAway) return undefined;
     const awayNs = cluster.time.now() - this.#movedNs;

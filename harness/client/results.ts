@@ -25,6 +25,10 @@ const AMBIGUOUS_RESULTS_MIN = 10;
 /** Matches the fields whose value `false` means success, as in `{ conflict: false }`. */
 const ERROR_FIELD = /err|fail|conflict|mismatch|stale|dup|replay|cache|reject/i;
 
+type Field = readonly [name: string, value: unknown];
+/** The name under which a result itself is recorded among its fields. */
+const WHOLE_RESULT = '';
+
 /** The wrong results of a function that has not yet returned data of the right type. */
 interface Suspicion {
   readonly sinceNs: number;
@@ -48,11 +52,13 @@ export class ResultValidator {
     this.#watch = watch;
   }
 
+  /** Records a result of the client's function `code`. */
   returned({ f, value }: Invocation, result: unknown, code: unknown): void {
     const expected = this.#findShapeToCheck(f);
     if (expected === undefined) return;
-    const { time, isCalm, found } = this.#watch;
-    const signalsFailure = this.#noteTruthValues(f, result, value);
+    const flags = listFlags(result, value);
+    const hasFlipped = this.#recordTruthValues(f, [[WHOLE_RESULT, result], ...flags]);
+    const signalsFailure = hasFlipped || hasOnlyFalseFlags(result, flags);
     const fits: boolean = expected.fits(result);
     if (result !== undefined && fits) {
       if (hasSystemData(result, value)) this.#trust(f);
@@ -64,21 +70,21 @@ export class ResultValidator {
       this.#trust(f);
       return;
     }
-    if (!isCalm()) return;
-
-    const describe = (): string => describeWrongResult(f, result, expected, code);
-    const suspicion = this.#suspicions.getOrInsert(f, {
-      sinceNs: time.now(),
-      times: 0,
-      isAmbiguous: true,
-      describe,
-    });
-    suspicion.times++;
-    // A function such as `cas` may return anything for a success. Any other function may return nothing for no data.
+    if (!this.#watch.isCalm()) return;
+    // A function such as `cas` may return anything for a success, but only `false` for a failure, and not 0, null or
+    // `{ swapped: false }`. Any other function may return nothing for no data.
     const mayReturnAnything = expected.fits(undefined);
     const isAmbiguous = mayReturnAnything ? !signalsFailure : result === undefined;
-    if (isAmbiguous) return;
-    if (suspicion.isAmbiguous) Object.assign(suspicion, { isAmbiguous: false, describe });
+    this.#suspect(f, { isAmbiguous, describe: () => describeWrongResult(f, result, expected, code) });
+  }
+
+  #suspect(f: string, wrong: Pick<Suspicion, 'isAmbiguous' | 'describe'>): void {
+    const { time, found } = this.#watch;
+    const suspicion = this.#suspicions.getOrInsert(f, { sinceNs: time.now(), times: 0, ...wrong });
+    suspicion.times++;
+    if (wrong.isAmbiguous) return;
+    // The message describes the first result that is certainly wrong.
+    if (suspicion.isAmbiguous) Object.assign(suspicion, wrong);
     if (suspicion.times >= LEAST_TIMES && time.now() - suspicion.sinceNs >= LEAST_MS * NANOS_PER_MS)
       found(toUsageError(suspicion));
   }
@@ -103,28 +109,10 @@ export class ResultValidator {
       .map(({ describe }) => `Check the client first: ${describe()}.`);
   }
 
-  /**
-   * Returns whether the function seems to report failures by its result: by 1 and 0, by 'OK' and null, or by a field of
-   * an object. That is a bug in a `cas`, because only `false` counts as a failure there.
-   */
-  #noteTruthValues(f: string, result: unknown, argument: Json): boolean {
-    const inputs = [argument].flat();
-    // A 0 or 1 that repeats an argument, such as the previous value, is data and not a flag.
-    const isFlag = (field: unknown): boolean =>
-      typeof field === 'boolean' || ((field === 0 || field === 1) && !inputs.includes(field));
-    const flags = Object.entries(isJsonObject(result) ? result : {}).filter(([, field]) => isFlag(field));
-    const truthValues = [['', result], ...flags].map(([name, field]) => ({
-      name: `${f} ${String(name)}`,
-      isTruthy: Boolean(field),
-    }));
-    for (const { name, isTruthy } of truthValues) this.#seenTruthValues.add(`${name} ${isTruthy}`);
-    if (truthValues.some(({ name, isTruthy }) => this.#seenTruthValues.has(`${name} ${!isTruthy}`)))
-      return true;
-    // A result such as `{ swapped: false }` reports a failure even if the function has never returned the opposite.
-    const booleans = flags.flatMap(([, field]) => (typeof field === 'boolean' ? field : []));
-    return (
-      booleans.length > 0 && !booleans.includes(true) && !ERROR_FIELD.test(Object.keys(result ?? {}).join())
-    );
+  /** Returns whether one of the fields has now been both truthy and falsy, like 1 and 0, or 'OK' and null. */
+  #recordTruthValues(f: string, fields: readonly Field[]): boolean {
+    for (const [name, field] of fields) this.#seenTruthValues.add(`${f} ${name} ${Boolean(field)}`);
+    return fields.some(([name, field]) => this.#seenTruthValues.has(`${f} ${name} ${!field}`));
   }
 
   #findShapeToCheck(f: string): Shape | undefined {
@@ -136,6 +124,24 @@ export class ResultValidator {
     this.#trusted.add(f);
     this.#suspicions.delete(f);
   }
+}
+
+const listFields = (result: unknown): Field[] => Object.entries(isJsonObject(result) ? result : {});
+
+/** The fields of a result that are booleans, 0 or 1. A number that repeats an argument is data, and not a flag. */
+function listFlags(result: unknown, argument: Json): Field[] {
+  const inputs = [argument].flat();
+  const isFlag = (field: unknown): boolean =>
+    typeof field === 'boolean' || ((field === 0 || field === 1) && !inputs.includes(field));
+  return listFields(result).filter(([, field]) => isFlag(field));
+}
+
+/** A result such as `{ swapped: false }` reports a failure even if the function has never returned the opposite. */
+function hasOnlyFalseFlags(result: unknown, flags: readonly Field[]): boolean {
+  const values = flags.map(([, value]) => value);
+  return (
+    values.includes(false) && !values.includes(true) && !ERROR_FIELD.test(Object.keys(result ?? {}).join())
+  );
 }
 
 /**
@@ -165,9 +171,7 @@ function describeWrongResult(f: string, result: unknown, expected: Shape, code: 
 }
 
 function suggestFix(result: unknown, expected: Shape): string {
-  const flag = Object.entries(isJsonObject(result) ? result : {}).find(
-    ([, part]) => typeof part === 'boolean',
-  );
+  const flag = listFields(result).find(([, field]) => typeof field === 'boolean');
   if (expected.fits(false))
     return `return true or false, as in \`return ${flag ? `response.${flag[0]}` : 'count === 1'}\``;
   if (result === undefined)

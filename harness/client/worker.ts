@@ -69,7 +69,9 @@ export class ClientWorker {
   #opened: OpenClient | undefined;
   /** Present during an operation. Ends it with an unknown outcome. */
   #giveUp: (() => void) | undefined;
+  /** Present if the client is to give up requests of the current operation early (impatience.ts). */
   #disturbance: Disturbance | undefined;
+  #previousKey: Invocation['key'];
   readonly #refusals: Refusals | undefined;
   readonly #caller: Caller['thread'] = {};
   readonly #onClose: (() => void)[] = [];
@@ -90,11 +92,7 @@ export class ClientWorker {
     return this.#opened?.node;
   }
 
-  /**
-   * Performs one operation. Never rejects, and always ends.
-   *
-   * @param node the node to use. The caller then also decides when to try again, so the thread does not back off.
-   */
+  /** Never rejects, and always ends. A caller that names a `node` also times its retries, so there is no back-off. */
   async perform(
     invocation: Invocation,
     timeoutMs = this.#chooseTimeout(),
@@ -110,14 +108,12 @@ export class ClientWorker {
       else if (this.#opened !== undefined && this.#opened.node !== node) this.#dropClient();
       const opened = (this.#opened ??= this.#open());
       const completion = parseCompletion(await this.#invokeWithTimeout(opened.client, invocation, timeoutMs));
-      const { reportedBug } = opened;
-      opened.reportedBug = undefined;
-      if (reportedBug === undefined || completion.type === 'ok') mistakes?.clear(f, completion.type === 'ok');
-      else mistakes?.suspect(f, true, () => reportedBug);
+      this.#passOnReportedBug(opened, f, completion);
       if (opened.isNodeGone) {
         // After an `info`, `become` drops the client. Dropping it twice would skip a node, or with two nodes return to
         // the same one.
-        if (routing?.triesEveryNode !== true || completion.type !== 'info') this.#dropClient();
+        const leavesDropToBecome = routing?.triesEveryNode === true && completion.type === 'info';
+        if (!leavesDropToBecome) this.#dropClient();
         await time.sleep(PAUSE_MS);
       } else if (completion.type === 'ok') {
         this.#refusals?.served();
@@ -131,8 +127,8 @@ export class ClientWorker {
         await time.sleep(PAUSE_MS);
         return { type: 'info', error: describeNetworkError(error) };
       }
-      const called: unknown = Reflect.get(this.#opened?.client ?? {}, 'invoke') ?? factory;
-      mistakes?.suspect(f, isProgrammingError(error), () => describeClientError(error, called));
+      const throwingCode: unknown = Reflect.get(this.#opened?.client ?? {}, 'invoke') ?? factory;
+      mistakes?.suspect(f, isProgrammingError(error), () => describeClientError(error, throwingCode));
       await time.sleep(PAUSE_MS);
       return { type: 'info', error: CLIENT_BUG + messageOf(error) };
     }
@@ -141,6 +137,7 @@ export class ClientWorker {
   /** Continues as another process after an `info` ended the current one. */
   become(process: number): void {
     this.#process = process;
+    // Dropping the client ends a visit at the home node, so the visit is resumed if it may last another timeout.
     const timeoutsLeft = this.#chooser.visitTimeoutsLeft;
     this.#dropClient();
     if (timeoutsLeft > 0) this.#chooser.visitHome(timeoutsLeft - 1);
@@ -169,6 +166,15 @@ export class ClientWorker {
     for (const close of this.#onClose.splice(0)) close();
   }
 
+  /** Tells the detector whether a node has reported a bug in the node program during an operation that failed. */
+  #passOnReportedBug(opened: OpenClient, f: string, { type }: Completion): void {
+    const { mistakes } = this.#options;
+    const { reportedBug } = opened;
+    opened.reportedBug = undefined;
+    if (reportedBug === undefined || type === 'ok') mistakes?.clear(f, type === 'ok');
+    else mistakes?.suspect(f, true, () => reportedBug);
+  }
+
   #chooseTimeout(): number {
     const { timeoutMs, impatience } = this.#options;
     return Math.max(timeoutMs, impatience?.patienceMs(this.#thread) ?? 0);
@@ -191,7 +197,8 @@ export class ClientWorker {
   }
 
   #returnHomeIfDue({ key }: Invocation): void {
-    const plannedReturn = this.#chooser.planReturn(key);
+    const plannedReturn = this.#chooser.planReturn(key, this.#previousKey);
+    this.#previousKey = key;
     if (plannedReturn === undefined) return;
     this.#dropClient();
     if (plannedReturn === 'stay') this.#chooser.stayHome();
@@ -253,6 +260,7 @@ export class ClientWorker {
     try {
       const invoked = Promise.resolve(this.#invoke(client, invocation, timeoutMs));
       if (this.#mustLeave) {
+        // The result is ignored, so that the process ends with `info` (see `avoid`).
         invoked.catch(reject);
         void cluster.time.sleep(SENDING_MS).then(this.#giveUp);
       } else {
@@ -276,11 +284,10 @@ export class ClientWorker {
   }
 }
 
-function describeClientError(error: unknown, called: unknown): string {
-  const message = `the client threw: ${describeThrown(error, called)}`;
-  return isProgrammingError(error)
-    ? message
-    : `${message}; instead of throwing, return { type: 'fail', error } or { type: 'info', error }`;
+function describeClientError(error: unknown, throwingCode: unknown): string {
+  const message = `the client threw: ${describeThrown(error, throwingCode)}`;
+  if (isProgrammingError(error)) return message;
+  return `${message}; instead of throwing, return { type: 'fail', error } or { type: 'info', error }`;
 }
 
 /** Users write factories, so the result may have any type. */

@@ -25,11 +25,7 @@ export class Workers {
   #free: readonly Thread[];
   #taken = 0;
 
-  /**
-   * @param clients number of client threads, all idle at first
-   * @param seed seed of all draws
-   * @throws UsageError if there is not at least one client.
-   */
+  /** All client threads are idle at first, and all draws follow from `seed`. Throws a UsageError without clients. */
   constructor(clients: number, seed: string) {
     requireCount('The number of client threads', clients, 1);
     this.#clients = clients;

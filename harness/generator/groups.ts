@@ -46,15 +46,16 @@ class Groups implements Generator {
       if (generator === undefined) continue;
       const step = generator.next(this.#restrictContext(group, context));
       if (step === undefined) return { change: this.#withRefill(group) };
-      if (isChange(step)) return { change: this.#with(group, step.change, this.#refill) };
+      if (isChange(step)) return { change: this.#withGenerator(group, step.change, this.#refill) };
       hasActiveGroup = true;
-      if (step === 'pending' || (soonest !== undefined && timeOf(step) >= timeOf(soonest))) continue;
+      if (step === 'pending') continue;
+      if (soonest !== undefined && timeOf(step) >= timeOf(soonest)) continue;
       soonest = step;
       soonestGroup = group;
       if (timeOf(step) <= context.time) break;
     }
     if (soonest === undefined) return hasActiveGroup ? 'pending' : undefined;
-    return rewrap(soonest, (next) => this.#with(soonestGroup, next, this.#refill));
+    return rewrap(soonest, (next) => this.#withGenerator(soonestGroup, next, this.#refill));
   }
 
   update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
@@ -62,7 +63,7 @@ class Groups implements Generator {
     const generator = group === undefined ? undefined : this.#generators[group];
     if (group === undefined || generator === undefined) return this;
     const updated = generator.update(this.#restrictContext(group, context), event, thread);
-    return updated === generator ? this : this.#with(group, updated, this.#refill);
+    return updated === generator ? this : this.#withGenerator(group, updated, this.#refill);
   }
 
   /** The group to ask first: that of a random idle thread. The order matters, because the first ready group wins. */
@@ -78,10 +79,10 @@ class Groups implements Generator {
 
   #withRefill(group: number): Generator {
     const refill = this.#refill();
-    return this.#with(group, refill?.generator, refill?.rest ?? this.#refill);
+    return this.#withGenerator(group, refill?.generator, refill?.rest ?? this.#refill);
   }
 
-  #with(group: number, generator: Generator | undefined, refill: Refill): Generator {
+  #withGenerator(group: number, generator: Generator | undefined, refill: Refill): Generator {
     return new Groups(this.#division, this.#generators.with(group, generator), refill);
   }
 }
@@ -96,11 +97,8 @@ export function onGroups(
     groups.flatMap((threads, group) => threads.map((thread) => [thread, group] as const)),
   );
   const selections = groups.map(selectingAll);
-  return new Groups(
-    { groups, selections, groupOf },
-    nonEmpty.map(({ generator }) => generator),
-    refill,
-  );
+  const generators = nonEmpty.map(({ generator }) => generator);
+  return new Groups({ groups, selections, groupOf }, generators, refill);
 }
 
 /**

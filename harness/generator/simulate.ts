@@ -79,10 +79,11 @@ class Simulation {
   run(): Operation[] {
     for (;;) {
       const step = this.#invocationsLeft === 0 ? undefined : this.#ask();
-      const first = this.#underWay.at(0);
-      const due = step === undefined || step === 'pending' ? Infinity : Math.max(this.#time, timeOf(step));
-      if (first !== undefined && first.time <= due) {
-        this.#complete(first);
+      const nextCompletion = this.#underWay.at(0);
+      const hasNoTime = step === undefined || step === 'pending';
+      const due = hasNoTime ? Infinity : Math.max(this.#time, timeOf(step));
+      if (nextCompletion !== undefined && nextCompletion.time <= due) {
+        this.#complete(nextCompletion);
       } else if (step === undefined) {
         return this.history;
       } else if (step === 'pending') {
@@ -118,9 +119,8 @@ class Simulation {
     const time = this.#time + outcome.tookNs;
     const completionType = thread === 'nemesis' ? 'info' : outcome.type;
     const completion = { time, ...content, process, type: completionType, value: outcome.value } as const;
-    const pending: PendingCompletion = { time, thread, completion };
     const later = this.#underWay.findIndex((other) => other.time > time);
-    this.#underWay.splice(later === -1 ? this.#underWay.length : later, 0, pending);
+    this.#underWay.splice(later === -1 ? this.#underWay.length : later, 0, { time, thread, completion });
   }
 
   #complete({ time, thread, completion }: PendingCompletion): void {

@@ -24,6 +24,7 @@ export interface RunOption {
   readonly defaultIn?: Readonly<Partial<Record<Mode, string>>>;
   /** How the help of these commands states the default, where it depends on the target. */
   readonly defaultHelpIn?: Readonly<Partial<Record<RunCommand, string>>>;
+  /** The options that this one replaces. */
   readonly conflicts?: readonly string[];
   /** A search picks its own faults, so an entry of a suite with this option runs like `test`. */
   readonly fixesFaults?: true;
@@ -288,10 +289,11 @@ export function formatCommand(
   return ['npx', 'splitbrain', command, ...targets, ...flags, ...toArguments(more)].map(quoted).join(' ');
 }
 
-/** Rewrites a UsageError, which names flags, for a user who has written fields. `locate` tells where a field is. */
+/** Rewrites `--time-limit: …` in a UsageError as `timeLimit: …`, after the place that `locate` gives that field. */
 export function rewriteForFields(error: unknown, locate: (field: string) => string): unknown {
   if (!(error instanceof UsageError)) return error;
   const toField = (flag: string): string => flag.replaceAll(/-\w/g, (pair) => pair[1].toUpperCase());
+  // A message that begins with no flag is about the target.
   const [, flag = 'target', rest = error.message] = /^--([\w-]+): (.*)$/s.exec(error.message) ?? [];
   const message = rest
     .replaceAll(/--runtime (\w+)/g, "runtime: '$1'")

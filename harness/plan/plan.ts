@@ -94,6 +94,7 @@ export function createPlan<In extends Mode>(
 ): Plan & { readonly values: RunValues<In> } {
   const { runtime } = subject;
   const { target, families } = subject.testbed;
+  // The default time limit depends on these options, so all options are parsed again once it is known.
   const { variant, workload, sim } = parseOptions<Mode>(given, mode);
   assertClaimedFaultsExist(target, families);
   requireVariant(target, variant);
@@ -129,6 +130,7 @@ export function createPlan<In extends Mode>(
 
 type PartialPlan = Omit<Plan, 'fixed' | 'settings' | 'invocation'>;
 
+/** The fields that all scenarios of the plan share. */
 function planFixedFields(
   plan: PartialPlan,
   context: { mode: Mode; hasClients: boolean; variables: readonly string[]; devices: readonly Devices[] },
@@ -222,6 +224,7 @@ export function assertSeesNodes(option: string, { isOpaque, name }: Runtime): vo
     );
 }
 
+/** Throws a UsageError if the target's system fixes its nodes, and `count` differs from their number. */
 export function planNodes(count: number | undefined, target: Target, runtime: Runtime): readonly NodeId[] {
   if (count === undefined) return listNodesOnRuntime(runtime, target.nodes);
   const nodes = listNodesOnRuntime(runtime, wholeNumber('--nodes', String(count), target.nodesMin ?? 1));
@@ -248,17 +251,17 @@ function planProgressLimit(plan: PartialPlan): number {
   const { values, workloads, runtime } = plan;
   const { target } = plan.testbed;
   if (values.progressLimit === 0) return 0;
-  if (workloads.some((workload) => canProveProgress(target, workload))) {
-    const defaultMs = runtime.simulates === true ? Math.max(SIM_PROGRESS_MS, 3 * values.operationTimeout) : 0;
-    assertLeavesTimeToRetry('progressLimit', plan);
-    return values.progressLimit ?? defaultMs;
+  if (!workloads.some((workload) => canProveProgress(target, workload))) {
+    if (values.progressLimit === undefined) return 0;
+    throw new UsageError(
+      `--progress-limit: there is nothing to limit: ${target.name} must claim progress ` +
+        '(a claim with the checker "progress"), ' +
+        `and the workload ${workloads[0].name} must have a progressGenerator; remove the option`,
+    );
   }
-  if (values.progressLimit === undefined) return 0;
-  throw new UsageError(
-    `--progress-limit: there is nothing to limit: ${target.name} must claim progress ` +
-      '(a claim with the checker "progress"), ' +
-      `and the workload ${workloads[0].name} must have a progressGenerator; remove the option`,
-  );
+  assertLeavesTimeToRetry('progressLimit', plan);
+  if (values.progressLimit !== undefined) return values.progressLimit;
+  return runtime.simulates === true ? Math.max(SIM_PROGRESS_MS, 3 * values.operationTimeout) : 0;
 }
 
 /** Within a limit that the user has set, a client whose request has timed out must have time to try another node. */

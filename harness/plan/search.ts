@@ -48,10 +48,12 @@ export interface PlannedSearch extends Runs {
 
 type Families = Pick<SearchSpace, 'parts' | 'rareParts' | 'attacks'>;
 
+/** The abilities that lose data, each with its name in messages. */
 const DATA_LOSS = [
   ['power', 'power loss'],
   ['bit-flip', 'damaged disks'],
 ] as const;
+type DataLoss = (typeof DATA_LOSS)[number];
 
 function createStrategy(plan: Plan, space: SearchSpace): Strategy {
   const { kind, nodes, runtime } = plan;
@@ -68,7 +70,8 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   const runtime = simulates && kind.prefersSimulator ? undefined : name;
   const plan = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
   const { claims } = subject.testbed.target;
-  const groups = given.nemesis === undefined ? groupClaims(plan) : [];
+  const usesDefaultFaults = given.nemesis === undefined;
+  const groups = usesDefaultFaults ? groupClaims(plan) : [];
   const searchedClaims = groups.length > 0 ? groups.flatMap((group) => group.claims) : claims;
   const space = createClaimedSpace(plan, searchedClaims, groups);
   // Groups of claims that differ in their faults take turns, each with a search space of its own.
@@ -79,7 +82,7 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
         (groupSpace) => createStrategy(plan, groupSpace),
       )
     : createStrategy(plan, space);
-  const usesDefaultFaults = given.nemesis === undefined;
+  // If the claims have ruled out every fault, the search still requires one, so that it cannot pass.
   const claimsMayRuleOutFaults =
     usesDefaultFaults && claims.length > 0 && listDefaultFamilies(plan).length > 0;
   const couldHaveFaults = listParts(space).length > 0 || claimsMayRuleOutFaults;
@@ -142,6 +145,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
   const { target } = plan.testbed;
   const { size } = WEIGHTS.smallCluster;
   const canBeSmall = values.nodes === undefined && size < nodes.length && size >= (target.nodesMin ?? 1);
+  // A search lengthens only the timeouts and time limits that the user has left at their defaults.
   const hasDefaultTimeout = plan.options.operationTimeout === RUN_OPTIONS.operationTimeout.default;
   return {
     ...families,
@@ -171,21 +175,21 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
 export function awaitedChecker({ testbed, workloads, values, runtime }: Plan): string | undefined {
   if (runtime.simulates !== true) return undefined;
   const { caughtBy } = testbed.target.variants?.[values.variant ?? ''] ?? {};
-  return workloads
-    .flatMap((workload) => listCheckers(testbed, workload))
-    .find(({ name }) => name === caughtBy)?.name;
+  const checkers = workloads.flatMap((workload) => listCheckers(testbed, workload));
+  return checkers.find(({ name }) => name === caughtBy)?.name;
 }
 
 function createRoundSpace(plan: Plan, space: SearchSpace): RoundSpace {
   const { rareParts = [] } = space;
   const { nodes, values, runtime, testbed } = plan;
   const { nodesMin } = testbed.target;
-  // Faults that the user has written may name nodes.
-  const isSizeFixed = (values.nodes ?? runtime.nodes) !== undefined || values.nemesis?.includes(':') === true;
-  const testsClaim = (workload: string, { family }: NemesisPart): boolean =>
-    listTestableClaims(plan, [findWorkload(testbed.target, workload)]).some((claim) =>
-      isClaimed(claim, [family.name]),
-    );
+  // A fault with a kind, such as `kill:n5`, may name a node that a smaller cluster lacks.
+  const mayNameNodes = values.nemesis?.includes(':') === true;
+  const isSizeFixed = values.nodes !== undefined || runtime.nodes !== undefined || mayNameNodes;
+  const testsClaim = (workload: string, { family }: NemesisPart): boolean => {
+    const claims = listTestableClaims(plan, [findWorkload(testbed.target, workload)]);
+    return claims.some((claim) => isClaimed(claim, [family.name]));
+  };
   return {
     ...space,
     nodes,
@@ -196,18 +200,18 @@ function createRoundSpace(plan: Plan, space: SearchSpace): RoundSpace {
   };
 }
 
-/** The faults that lose data and that a default search of a server leaves out, each with its name in messages. */
-export function listLeftOut({ space, values, kind }: PlannedSearch): (typeof DATA_LOSS)[number][] {
+/** The faults that lose data and that a default search of a server leaves out. */
+export function listLeftOut({ space, values, kind }: PlannedSearch): DataLoss[] {
   if (kind.search?.explainsOmittedDataLossFaults !== true || values.nemesis !== undefined) return [];
   const searched = listParts(space).flatMap(({ family, kinds }) =>
-    kinds.flatMap((workload) => requiredAbilities(family, workload)),
+    kinds.flatMap((faultKind) => requiredAbilities(family, faultKind)),
   );
   return DATA_LOSS.filter(([ability]) => !searched.includes(ability));
 }
 
 export function explainLeftOut(search: PlannedSearch): string[] {
   const { runtime } = search;
-  const explain = ([ability]: (typeof DATA_LOSS)[number]): string =>
+  const explain = ([ability]: DataLoss): string =>
     runtime.abilities.has(ability)
       ? 'not claimed (see `under` of a claim, or add --claims all)'
       : `not possible here (--nemesis ${ability} says why)`;
@@ -216,7 +220,7 @@ export function explainLeftOut(search: PlannedSearch): string[] {
   );
 }
 
-/** The user's families, or else all that these claims cover. Families that only some claims cover are rare. */
+/** The user's families, or else those that all these claims cover. Families that only some claims cover are rare. */
 function chooseFamilies(
   plan: Plan,
   claims: readonly Claim[],
@@ -225,32 +229,34 @@ function chooseFamilies(
 ): Families {
   const { runtime, values, kind, defaultNemesis } = plan;
   const { target, families } = plan.testbed;
-  const { allowsDataLossFaults, search } = kind;
   const environment = { ...toFaultEnvironment(plan), ...leader };
   if (values.nemesis !== undefined) return { parts: parseNemesis(values.nemesis, environment) };
-  const hasNoClaims = claims.length === 0 && values.claims === undefined;
-  const countClaims = (family: string): number =>
-    claims.filter((claim) => isClaimed(claim, [family], values.claims)).length;
-  const isTooDestructive = (ability: Ability, family: string): boolean => {
-    if (allowsDataLossFaults) return false;
-    if (hasNoClaims) return listAbilities('damaging').includes(ability);
-    // A kind of another family must not cut the power of a system that does not claim to survive that.
-    return ability === 'power' && countClaims('power') < countClaims(family);
-  };
   const usable = listUsableFamilies(families, runtime, target).flatMap((family) => {
-    const kinds = listUsefulKinds(family, environment).filter(
-      (faultKind) =>
-        !requiredAbilities(family, faultKind).some((ability) => isTooDestructive(ability, family.name)),
-    );
+    const isUnsafe = (ability: Ability): boolean => isTooDestructive(plan, claims, family.name, ability);
+    const isSafeKind = (faultKind: string): boolean => !requiredAbilities(family, faultKind).some(isUnsafe);
+    const kinds = listUsefulKinds(family, environment).filter(isSafeKind);
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
-  const usesOnlyDefaults = search?.usesOnlyDefaultFaults === true && defaultNemesis !== undefined;
+  const usesOnlyDefaults = kind.search?.usesOnlyDefaultFaults === true && defaultNemesis !== undefined;
   const defaults = new Set([...listDefaultFamilies(plan), ...groups.flatMap((group) => group.families)]);
-  const supported = usesOnlyDefaults ? parseNemesis(formatNemesis(plan, [...defaults]), environment) : usable;
+  const candidates = usesOnlyDefaults
+    ? parseNemesis(formatNemesis(plan, [...defaults]), environment)
+    : usable;
+  const count = ({ family }: NemesisPart): number => countCovering(plan, claims, family.name);
   return {
-    parts: supported.filter(({ family }) => countClaims(family.name) === claims.length),
-    rareParts: supported.filter(
-      ({ family: { name } }) => countClaims(name) > 0 && countClaims(name) < claims.length,
-    ),
+    parts: candidates.filter((part) => count(part) === claims.length),
+    rareParts: candidates.filter((part) => count(part) > 0 && count(part) < claims.length),
   };
+}
+
+function countCovering({ values }: Plan, claims: readonly Claim[], family: string): number {
+  return claims.filter((claim) => isClaimed(claim, [family], values.claims)).length;
+}
+
+/** Whether a fault of this family would destroy data with this ability, which the system does not claim to survive. */
+function isTooDestructive(plan: Plan, claims: readonly Claim[], family: string, ability: Ability): boolean {
+  if (plan.kind.allowsDataLossFaults) return false;
+  const hasNoClaims = claims.length === 0 && plan.values.claims === undefined;
+  if (hasNoClaims) return listAbilities('damaging').includes(ability);
+  return ability === 'power' && countCovering(plan, claims, 'power') < countCovering(plan, claims, family);
 }

@@ -41,6 +41,7 @@ import type { Driver } from '../run/test-request.ts';
 import { parseSettings } from '../simulator/options.ts';
 import {
   chooseTestFaults,
+  hasUserFaults,
   listClaimRequirements,
   listMainClaims,
   toFaultEnvironment,
@@ -55,6 +56,7 @@ interface PlannedFaults {
   readonly requested: RequestedFaults;
 }
 
+/** The faults of one of the runs that take turns. */
 interface FaultSet {
   readonly requested: RequestedFaults;
   readonly spares: number;
@@ -105,7 +107,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     };
   };
   // The command spells out defaults, but not the default faults: naming a fault makes a pass depend on it.
-  const explicit = {
+  const commandOptions = {
     ...options,
     ...clients,
     runtime: runtime.name,
@@ -115,19 +117,18 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     }),
   };
   const command = (seed?: string): string =>
-    withVariables(fixed, formatCommand('test', [formatTargetForCommand(reference)], { ...explicit, seed }));
+    withVariables(
+      fixed,
+      formatCommand('test', [formatTargetForCommand(reference)], { ...commandOptions, seed }),
+    );
+  const runRequirements = faultSets.flatMap(({ requested }) => listRunRequirements(requested));
   return {
     ...plan,
     requestFaults: (seed) => findFaultSet(seed).requested,
     createScenario,
     command,
     runsMin: faultSets.length,
-    requirements: [
-      ...new Set([
-        ...faultSets.flatMap(({ requested }) => listRunRequirements(requested)),
-        ...claimRequirements,
-      ]),
-    ],
+    requirements: [...new Set([...runRequirements, ...claimRequirements])],
   };
 }
 
@@ -136,68 +137,70 @@ function planFaultSet(
   planned: PlannedFaults,
   claimRequirements: readonly Requirement[],
 ): FaultSet {
-  const { runtime, kind, values, nodes, fixed, workloads } = plan;
+  const { runtime, values, fixed, workloads } = plan;
   const { target } = plan.testbed;
-  const { nemesis } = planned;
+  const [workload] = workloads;
   const families = listFamilyNames(planned.requested.nemesis);
   const attacks = planAttacks(plan, planned);
-  const metByPlan = listClaimsMet(target, { ...fixed, workload: workloads[0].name }, families);
-  const isImpossible = (requirement: Requirement): boolean =>
-    Boolean(parseClaimRequirement(requirement)?.whyImpossible);
+  const metByPlan = listClaimsMet(target, { ...fixed, workload: workload.name }, families);
+  // Each run also reports the requirements that no run can meet.
+  const concernsRun = (requirement: Requirement): boolean =>
+    metByPlan.includes(requirement) || Boolean(parseClaimRequirement(requirement)?.whyImpossible);
   const added = [
-    // Each run also reports the requirements that no run can meet.
-    ...claimRequirements.filter(
-      (requirement) => metByPlan.includes(requirement) || isImpossible(requirement),
-    ),
+    ...claimRequirements.filter(concernsRun),
     ...listRequiredParts(target, workloads, runtime),
     ...(attacks ? [FAILOVER] : []),
   ];
-  const required = [...listRunRequirements(planned.requested), ...added];
-  const requested = { ...planned.requested, ...(added.length > 0 && { requires: required }) };
-  const { intervalMs } = requested;
-  // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
-  const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
-  const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
-  const claimedParts = nemesis.filter(({ family }) =>
-    required.some((requirement) => parseClaimRequirement(requirement)?.family === family.name),
+  const requires = [...listRunRequirements(planned.requested), ...added];
+  const claimedParts = planned.nemesis.filter(({ family }) =>
+    requires.some((requirement) => parseClaimRequirement(requirement)?.family === family.name),
   );
-  const planSchedule: FaultSet['planSchedule'] = (seed) => {
-    const request = { ...planned, required: claimedParts, startMs: attacks?.endMs ?? 0 };
-    const drawn = createTestSchedule({ ...request, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
-    const faults = attacks === undefined ? drawn : numberFaults([...attacks.faults, ...drawn]);
-    const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);
-    return {
-      ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs: longestMs }) }),
-      // All settings are stored, so that the run can be repeated after a default has changed.
-      settings: parseSettings(plan.settings),
-      faults,
-    };
-  };
   return {
-    requested,
-    planSchedule,
-    spares: values.spares ?? (runtime.abilities.has('spares') ? countSpareNodes(nemesis) : 0),
-    checksResponses: listMainClaims(plan, workloads[0]).some((claim) =>
+    requested: added.length > 0 ? { ...planned.requested, requires } : planned.requested,
+    planSchedule: (seed) => planRunSchedule(plan, { ...planned, required: claimedParts }, attacks, seed),
+    spares: values.spares ?? (runtime.abilities.has('spares') ? countSpareNodes(planned.nemesis) : 0),
+    checksResponses: listMainClaims(plan, workload).some((claim) =>
       isClaimed(claim, families, values.claims),
     ),
   };
 }
 
+/** The attacks come first, and the other faults follow them. Each `required` family gets a fault early in the run. */
+function planRunSchedule(
+  { kind, values, nodes, fixed, hasDevices, settings }: Plan,
+  planned: PlannedFaults & { readonly required: readonly NemesisPart[] },
+  attacks: Attacks | undefined,
+  seed: string,
+): ReturnType<FaultSet['planSchedule']> {
+  const { intervalMs } = planned.requested;
+  const customGenerator = hasDevices ? generateDeviceStretches : kind.generateFaults;
+  const request = { ...planned, startMs: attacks?.endMs ?? 0, plan: { ...fixed, nodes, seed, intervalMs } };
+  const drawn = createTestSchedule(request, customGenerator);
+  const faults = attacks === undefined ? drawn : numberFaults([...attacks.faults, ...drawn]);
+  // A custom generator may make faults that outlast the interval. They must not be healed as if they were stalls.
+  const longestMs = Math.max(intervalMs, customGenerator ? findLongestFaultMs(faults) : 0);
+  // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
+  const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
+  return {
+    ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs: longestMs }) }),
+    // All settings are stored, so that the run can be repeated after a default has changed.
+    settings: parseSettings(settings),
+    faults,
+  };
+}
+
+/** *Attacks* are faults at the start of a default test that force a failover. Undefined if the test has none. */
 function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefined {
-  const { values, kind, runtime, nodes, fixed } = plan;
+  const { kind, runtime, nodes, fixed } = plan;
   const { target } = plan.testbed;
-  if ((values.nemesis ?? values.schedule ?? target.nemesis) !== undefined) return undefined;
+  if (hasUserFaults(plan) || target.nemesis !== undefined) return undefined;
   // A simulated node program is tested at full speed, so a wait for its failover could cost minutes of CPU time.
   const hasRealRoles = kind.reportsRoles === true && runtime.simulates !== true;
   if (kind.followsLeader !== true && !hasRealRoles) return undefined;
   // An attack finds the leader by itself, or takes each node in turn. So it may use the kinds that aim at a leader.
   const parts = parseNemesis(requested.nemesis, { ...toFaultEnvironment(plan), hasLeader: true });
-  const request = {
-    parts,
-    nodes,
-    namesLeader: hasLeadsFunction(target),
-    hasNoElections: target.hasNoElections,
-  };
+  const { hasNoElections } = target;
+  const request = { parts, nodes, namesLeader: hasLeadsFunction(target), hasNoElections };
   return planFirstAttacks(request, fixed.timeLimitMs, createRandom('attacks'));
 }
 

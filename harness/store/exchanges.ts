@@ -82,13 +82,14 @@ export class ExchangeSpool implements ExchangeSink {
     this.#pending = createEmptyChunk();
     this.#totalLength += text.length;
     const bytes = Buffer.from(text);
-    // A full disk loses this chunk. The recorder of the history reports that disk.
-    const read =
-      this.#totalLength <= EXCHANGES_LENGTH_MAX ? readFromMemory(bytes) : attempt(() => this.#spool(bytes));
+    const fitsInMemory = this.#totalLength <= EXCHANGES_LENGTH_MAX;
+    const read = fitsInMemory ? () => bytes.toString() : attempt(() => this.#writeToFile(bytes));
+    // The chunk is lost if the disk is full. The recorder of the history reports that error.
     if (read !== undefined) this.#chunks.push({ first, last, length: text.length, read });
   }
 
-  #spool(bytes: Buffer): Chunk['read'] | undefined {
+  /** Returns the function that reads the bytes back. Undefined if they were written only in part. */
+  #writeToFile(bytes: Buffer): Chunk['read'] | undefined {
     const file = (this.#file ??= openNameless(join(this.#directory, `.${RUN_FILES.exchanges}`)));
     const { length } = bytes;
     const position = this.#fileBytes;
@@ -126,8 +127,6 @@ function listEvidence(checks: readonly CheckResult[], history: History): number[
   );
 }
 
-const readFromMemory = (bytes: Buffer) => (): string => bytes.toString();
-
 function readFromFile(file: number, position: number, length: number): Chunk['read'] {
   return () => {
     const bytes = Buffer.allocUnsafe(length);
@@ -148,7 +147,8 @@ function hideInExchange(exchange: Exchange): Exchange {
 function hideInBody(text: string): string {
   const json = /^[[{]/.test(text) && mayNameSecret(text) ? tryParseJson(text) : undefined;
   const hiddenJson = hideInData(json);
-  return hiddenJson === json ? hideText(text) : JSON.stringify(hiddenJson);
+  const hadSecretField = hiddenJson !== json;
+  return hadSecretField ? JSON.stringify(hiddenJson) : hideText(text);
 }
 
 export function writeExchanges(directory: string, lines: readonly OperationExchanges[]): void {
@@ -156,22 +156,22 @@ export function writeExchanges(directory: string, lines: readonly OperationExcha
     writeRunFile(directory, RUN_FILES.exchanges, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
 }
 
-const text = z.string().optional();
+const optionalText = z.string().optional();
 const lineShape = z.object({
   operation: z.int(),
   exchanges: z.array(
     z.object({
-      node: text,
-      address: text,
+      node: optionalText,
+      address: optionalText,
       start: z.number(),
       end: z.number().optional(),
-      method: text,
-      path: text,
+      method: optionalText,
+      path: optionalText,
       headers: z.array(z.string()).optional(),
-      body: text,
+      body: optionalText,
       status: z.number().optional(),
-      response: text,
-      error: text,
+      response: optionalText,
+      error: optionalText,
       isSent: z.boolean(),
       traffic: z.object({ sent: z.number(), received: z.number(), roundTrips: z.number() }).optional(),
     } satisfies FieldShapes<Exchange>),

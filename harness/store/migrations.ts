@@ -165,6 +165,7 @@ function forObjects(migrate: (object: JsonObject) => JsonObject): (value: unknow
   return (value) => (isJsonObject(value) ? migrate(value) : (value as Json));
 }
 
+/** Turns a migration of one item into one of a list, or of all values of an object. */
 function forItems(migrate: (item: Json) => Json): (items: Json) => Json {
   const migrateValues = forObjects((items) =>
     Object.fromEntries(Object.entries(items).map(([name, item]) => [name, migrate(item)])),

@@ -130,10 +130,7 @@ export interface TestPlan extends RunFields {
   /** In a replay: whether the original failure predates the engine, so that the replay cannot pass. */
   readonly replaysOutdated?: boolean;
   readonly runtime: string;
-  /**
-   * As written on the command line: `partition,kill:majority`, or `none`. With a schedule file: the families of its
-   * faults.
-   */
+  /** As on the command line, such as `partition,kill:majority` or `none`. With a schedule: its faults' families. */
   readonly nemesis: string;
   /** The file with the faults (`--schedule`). */
   readonly scheduleFile?: string;
@@ -219,9 +216,9 @@ export function decides(
 ): boolean {
   const relevantClaims = listClaimsOn(checker, claims);
   if (relevantClaims.length === 0) return true;
-  // One check's early violation must not make another check's later violation count.
-  return relevantClaims.some(
-    ({ claimed, earlyChecks }) => earlyChecks?.includes(checker) ?? claimed === 'yes',
+  // If only early violations make a claim count, it counts just for the checks that have found them.
+  return relevantClaims.some(({ claimed, earlyChecks }) =>
+    earlyChecks === undefined ? claimed === 'yes' : earlyChecks.includes(checker),
   );
 }
 
@@ -237,17 +234,19 @@ export interface Failure {
   readonly summary: string;
 }
 
-/**
- * The first deciding check with this verdict.
- *
- * @param preferred comes first if it has that verdict. A replay prefers the check that its stored run has failed.
- */
+type Verdicts = Pick<RunResults, 'checks' | 'claims'>;
+
+function listDecidingChecks({ checks, claims }: Verdicts, valid: Validity): CheckResult[] {
+  return checks.filter((check) => check.valid === valid && decides(check.checker, claims));
+}
+
+/** The first deciding check with this verdict. A replay names as `preferred` the check that its stored run failed. */
 export function findDecidingCheck(
-  { checks, claims }: Pick<RunResults, 'checks' | 'claims'>,
+  results: Verdicts,
   valid: Validity,
   preferred?: string,
 ): Failure | undefined {
-  const deciding = checks.filter((check) => check.valid === valid && decides(check.checker, claims));
+  const deciding = listDecidingChecks(results, valid);
   const found = deciding.find(({ checker }) => checker === preferred) ?? deciding.at(0);
   return found === undefined ? undefined : { kind: found.checker, summary: found.summary };
 }
@@ -262,8 +261,8 @@ export interface Symptoms {
 }
 
 /** Undefined if no deciding check failed. */
-export function symptomsOf({ checks, claims }: Pick<RunResults, 'checks' | 'claims'>): Symptoms | undefined {
-  const failed = checks.filter(({ checker, valid }) => valid === false && decides(checker, claims));
+export function symptomsOf(results: Verdicts): Symptoms | undefined {
+  const failed = listDecidingChecks(results, false);
   if (failed.length === 0) return undefined;
   const kinds = failed.flatMap(({ checker, problems }) => {
     const problemKinds = problems.length === 0 ? ['no problem named'] : problems.map(problemKind);
@@ -274,7 +273,7 @@ export function symptomsOf({ checks, claims }: Pick<RunResults, 'checks' | 'clai
   return {
     kinds: [...new Set(kinds)],
     names: [...new Set(failed.flatMap(namedFailures))],
-    sentence: sentence + describeUnclaimed(failed[0].checker, claims),
+    sentence: sentence + describeUnclaimed(failed[0].checker, results.claims),
   };
 }
 
@@ -285,16 +284,18 @@ export function namedFailures({ checker, problems, summary }: CheckResult): stri
   return listed.map((problem) => failureName(checker, problem));
 }
 
-/** The families with a confirmed fault. The fault of the progress phase follows every run, so it does not count. */
-export function confirmedFamilies(faults: readonly FaultRecord[]): string[] {
-  const confirmed = faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
-  return [...new Set(confirmed.map(({ family }) => family))];
+/** The fault of the progress phase follows every run, so it does not count. */
+function listConfirmed(faults: readonly FaultRecord[]): FaultRecord[] {
+  return faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
 }
 
-/** Like `confirmedFamilies`, as `family:kind`. Known failures are matched against these. */
+export function confirmedFamilies(faults: readonly FaultRecord[]): string[] {
+  return [...new Set(listConfirmed(faults).map(({ family }) => family))];
+}
+
+/** The confirmed faults as `family:kind`. Known failures are matched against these. */
 export function confirmedKinds(faults: readonly FaultRecord[]): string[] {
-  const confirmed = faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
-  return [...new Set(confirmed.map(({ family, kind }) => `${family}:${kind}`))];
+  return [...new Set(listConfirmed(faults).map(({ family, kind }) => `${family}:${kind}`))];
 }
 
 /** One fault, from its injection to its healing. Times are in nanoseconds since the start of the test. */
@@ -436,10 +437,7 @@ export interface RunResults {
   readonly service?: Service;
   /** Absent if the run was not checked. */
   readonly shown?: Shown;
-  /**
-   * Milliseconds since the epoch, by the harness's wall clock, at time 0 of the history: aligns the nodes' logs with
-   * it. Absent when the run ended before; reports then use the start of the plan.
-   */
+  /** Time 0 of the history on the harness's wall clock, to align logs with it. Absent if the run ended earlier. */
   readonly startedMs?: number;
   /** The names of the target's `invariants`. Present only if the run tested them. */
   readonly watched?: readonly string[];
@@ -492,13 +490,11 @@ function describeUnclaimed(checker: string, claims: readonly ClaimResult[]): str
 }
 
 /** For each failed check, the deciding one first: `violated its claim "durable"`, or `failed the check "stats"`. */
-export function describeViolations({ checks, claims }: Pick<RunResults, 'checks' | 'claims'>): string[] {
-  const failed = checks.filter(({ checker, valid }) => valid === false && decides(checker, claims));
-  return failed.map(({ checker }) => {
-    const violated = claimedProperties(
-      { claims: claims.filter((claim) => claim.checker === checker) },
-      false,
-    );
+export function describeViolations(results: Verdicts): string[] {
+  const { claims } = results;
+  return listDecidingChecks(results, false).map(({ checker }) => {
+    const claimsOnCheck = claims.filter((claim) => claim.checker === checker);
+    const violated = claimedProperties({ claims: claimsOnCheck }, false);
     // The claim "linearizable, also while shards move" includes the claim "linearizable", which is then left out.
     const mostSpecific = violated.filter(
       (property) => !violated.some((other) => other.startsWith(`${property},`)),

@@ -50,13 +50,17 @@ export class RunSecrets {
 
   /** Call when nothing writes to the run's files any more. Returns notes for the user. */
   finish({ history, logs }: Pick<RunRecord, 'history' | 'logs'>): string[] {
-    const revision = readRevision();
+    const revisionBeforeLogs = readRevision();
     // The logs are searched first: a log may label a value as a secret, which the history has without a label.
     const logFiles = listTextFiles(this.#directory).filter((name) => name.endsWith('.log'));
-    const logsWithoutSecrets = logFiles.filter((name) => !learnFromLog(join(this.#directory, name)));
+    const logsWithoutSecrets: string[] = [];
+    for (const name of logFiles) {
+      const { hasSecrets } = learnFromLog(join(this.#directory, name));
+      if (!hasSecrets) logsWithoutSecrets.push(name);
+    }
     if (readRevision() !== this.#firstRevision) this.#rewriteHistory(history);
     // Logs can be the largest part of a run. Unless a new secret has turned up, clean logs are not searched again.
-    const cleanLogs = readRevision() === revision ? logsWithoutSecrets : [];
+    const cleanLogs = readRevision() === revisionBeforeLogs ? logsWithoutSecrets : [];
     for (const [node, log] of Object.entries(logs))
       if (cleanLogs.includes(`nodes/${node}/node.log`)) noteClean(log);
     return hideInRunFiles(this.#directory, [RUN_FILES.history, ...cleanLogs]);
@@ -67,7 +71,9 @@ export class RunSecrets {
     let hasSecrets = false;
     // A first pass finds out where each secret came from, which may change what earlier entries must hide.
     for (const entry of history) if (hideInEntry(entry, options) !== entry) hasSecrets = true;
-    if (!hasSecrets && !history.some((entry) => noteOperation(entry, options))) return;
+    // An early entry may have a secret that only a later entry of the first pass has revealed.
+    hasSecrets ||= history.some((entry) => noteOperation(entry, options));
+    if (!hasSecrets) return;
     replaceFile(join(this.#directory, RUN_FILES.history), (write) => {
       for (let start = 0; start < history.length; start += ENTRIES_PER_WRITE) {
         const entries = history.slice(start, start + ENTRIES_PER_WRITE);
@@ -100,8 +106,8 @@ export function removeSecretData(directory: string): string[] {
   return [`${listFew(removed)} ${verb} not stored. SPLITBRAIN_KEEP_DATA=1 keeps such files.`];
 }
 
-/** Learns the secrets that the log names, as a side effect of hiding them. Returns whether the log may have one. */
-function learnFromLog(path: string): boolean {
+/** Learns the secrets that the log names, as a side effect of hiding them. `hasSecrets` may err towards true. */
+function learnFromLog(path: string): { readonly hasSecrets: boolean } {
   let hasSecrets = false;
   for (const chunk of readChunks(path)) {
     const text = chunk.toString();
@@ -109,7 +115,7 @@ function learnFromLog(path: string): boolean {
     hasSecrets = true;
     hideInLines(text);
   }
-  return hasSecrets;
+  return { hasSecrets };
 }
 
 function listTextFiles(directory: string): string[] {

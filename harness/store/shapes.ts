@@ -44,10 +44,8 @@ export function readFacts(directory: string): RunFacts {
   const text = tryReadFile(join(directory, RUN_FILES.running));
   if (text === '') return {};
   const isFacts = (value: unknown): value is RunFacts => factsShape.safeParse(value).success;
-  const lines = text
-    .split('\n')
-    .map((line): unknown => migrateFacts(tryParseJson(line)))
-    .filter(isFacts);
+  const values = text.split('\n').map((line): unknown => migrateFacts(tryParseJson(line)));
+  const lines = values.filter(isFacts);
   const faults = Object.fromEntries(lines.flatMap((line) => Object.entries(line.faults ?? {})));
   return { ...lines.reduce((merged, line) => ({ ...merged, ...line }), {}), faults };
 }
@@ -189,6 +187,25 @@ const planShape = z.object({
   setup: setupShape.optional(),
 } satisfies FieldShapes<TestPlan>);
 
+const holdShape = z.object({
+  event: z.enum(['failover', 'new-leader']),
+  isReached: z.boolean(),
+  waitedMs: z.number(),
+  leader: z.string().optional(),
+  successor: z.string().optional(),
+  victims: z.array(z.string()),
+  isObserved: z.boolean().optional(),
+} satisfies FieldShapes<Hold>);
+
+const lostBytesShape = z.object({
+  node: z.string(),
+  file: z.string(),
+  offset: z.number(),
+  length: z.number(),
+  kept: z.number().optional(),
+  zeros: z.number().optional(),
+} satisfies FieldShapes<LostBytes>);
+
 const faultShape = z.object({
   family: z.string(),
   kind: z.string(),
@@ -197,17 +214,7 @@ const faultShape = z.object({
   nodes: z.array(z.string()),
   way: z.object({ means: z.enum(['native', 'emulated']), how: z.string() }).optional(),
   trigger: z.string().optional(),
-  hold: z
-    .object({
-      event: z.enum(['failover', 'new-leader']),
-      isReached: z.boolean(),
-      waitedMs: z.number(),
-      leader: z.string().optional(),
-      successor: z.string().optional(),
-      victims: z.array(z.string()),
-      isObserved: z.boolean().optional(),
-    } satisfies FieldShapes<Hold>)
-    .optional(),
+  hold: holdShape.optional(),
   errors: z.array(z.string()).optional(),
   sides: z.array(z.array(z.string())).optional(),
   effect: z
@@ -220,18 +227,7 @@ const faultShape = z.object({
       flaps: z.boolean().optional(),
     } satisfies FieldShapes<FaultEffect>)
     .optional(),
-  lostBytes: z
-    .array(
-      z.object({
-        node: z.string(),
-        file: z.string(),
-        offset: z.number(),
-        length: z.number(),
-        kept: z.number().optional(),
-        zeros: z.number().optional(),
-      } satisfies FieldShapes<LostBytes>),
-    )
-    .optional(),
+  lostBytes: z.array(lostBytesShape).optional(),
   masked: z.literal(true).optional(),
   start: z.number(),
   end: z.number().optional(),
@@ -273,20 +269,26 @@ export const shownShape = z.object({
   obstacles: z.record(z.string(), z.string()).optional(),
 });
 
+const failedRepeatShape = z.object({
+  fromNs: z.number(),
+  toNs: z.number(),
+  type: z.enum(['fail', 'info']),
+  f: z.string(),
+  node: z.string().optional(),
+  error: z.string(),
+});
+
 const repeatsShape = z.object({
   nodes: z.array(z.object({ node: z.string().optional(), sent: z.number(), ok: z.number() })),
-  failed: z
-    .array(
-      z.object({
-        fromNs: z.number(),
-        toNs: z.number(),
-        type: z.enum(['fail', 'info']),
-        f: z.string(),
-        node: z.string().optional(),
-        error: z.string(),
-      }),
-    )
-    .optional(),
+  failed: z.array(failedRepeatShape).optional(),
+});
+
+const misreportShape = z.object({
+  operations: z.array(z.int()),
+  reported: z.enum(['ok', 'fail', 'once']),
+  isCertain: z.boolean(),
+  sentence: z.string(),
+  remedy: z.string(),
 });
 
 const resultsShape = z.object({
@@ -326,17 +328,7 @@ const resultsShape = z.object({
     .optional(),
   startedMs: z.number().optional(),
   watched: z.array(z.string()).optional(),
-  misreports: z
-    .array(
-      z.object({
-        operations: z.array(z.int()),
-        reported: z.enum(['ok', 'fail', 'once']),
-        isCertain: z.boolean(),
-        sentence: z.string(),
-        remedy: z.string(),
-      }),
-    )
-    .optional(),
+  misreports: z.array(misreportShape).optional(),
   caveats: z.array(z.string()).optional(),
   leaders: z.array(z.object({ node: z.string(), time: z.number() })).optional(),
   repeats: repeatsShape.optional(),

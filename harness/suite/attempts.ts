@@ -20,11 +20,12 @@ export interface JournalRun {
 
 export interface Joined {
   /** The journals of the suite that is judged, the oldest first. */
-  readonly own: readonly Journal[];
-  readonly foreign: readonly (readonly Journal[])[];
+  readonly judged: readonly Journal[];
+  /** The journals with another commit or plan, by suite. */
+  readonly otherSuites: readonly (readonly Journal[])[];
   readonly runs: readonly JournalRun[];
   /** For each shard, its last attempt that was not cut off. */
-  readonly whole: readonly Journal[];
+  readonly completeAttempts: readonly Journal[];
   readonly problems: readonly string[];
   readonly notes: readonly string[];
 }
@@ -33,28 +34,32 @@ const NAMED_SHARDS_MAX = 10;
 const START_FRESH = 'Start each shard with an empty results directory.';
 
 export function joinAttempts(journals: readonly Journal[], expected: Expected = {}): Joined {
+  const suites = groupBySuite(journals);
+  // Of the suites that match, the one with the most shards is judged.
+  const matching = suites.filter(([{ header }]) => isExpected(header, expected));
+  const judged = matching.sort((a, b) => groupByShard(a).size - groupByShard(b).size).at(-1) ?? [];
+  const otherSuites = suites.filter((suite) => suite !== judged);
+  const attemptsByShard = groupByShard(judged);
+  return {
+    judged,
+    otherSuites,
+    runs: listCountedRuns(judged),
+    completeAttempts: [...attemptsByShard.values()].flatMap((attempts) => attempts.findLast(hasEnded) ?? []),
+    problems: [
+      ...(journals.length === 0 ? ['No shard results were found, so nothing was tested.'] : []),
+      ...describeMissingShards(judged, expected),
+      ...otherSuites.map((suite) => describeOtherSuite(suite, judged.at(0)?.header, expected)),
+    ],
+    notes: describeRepeatedShards(attemptsByShard),
+  };
+}
+
+function groupBySuite(journals: readonly Journal[]): Journal[][] {
   // A journal may have been copied while it was written. Of the copies with one id, the map keeps the longest.
   const shortestFirst = journals.toSorted((a, b) => countLines(a) - countLines(b));
   const byId = new Map(shortestFirst.map((journal) => [journal.header.id, journal]));
   const oldestFirst = [...byId.values()].sort((a, b) => a.header.started.localeCompare(b.header.started));
-  const suites = [...Map.groupBy(oldestFirst, ({ header }) => identityOf(header)).values()];
-  // Of the suites that match, the one with the most shards is judged.
-  const matching = suites.filter(([{ header }]) => isExpected(header, expected));
-  const own = matching.sort((a, b) => groupByShard(a).size - groupByShard(b).size).at(-1) ?? [];
-  const foreign = suites.filter((suite) => suite !== own);
-  const attemptsByShard = groupByShard(own);
-  return {
-    own,
-    foreign,
-    runs: listCountedRuns(own),
-    whole: [...attemptsByShard.values()].flatMap((attempts) => attempts.findLast(hasEnded) ?? []),
-    problems: [
-      ...(journals.length === 0 ? ['No shard results were found, so nothing was tested.'] : []),
-      ...describeMissingShards(own, expected),
-      ...foreign.map((suite) => describeForeignSuite(suite, own.at(0)?.header, expected)),
-    ],
-    notes: describeRepeatedShards(attemptsByShard),
-  };
+  return [...Map.groupBy(oldestFirst, ({ header }) => identityOf(header)).values()];
 }
 
 function hasEnded({ end }: Journal): boolean {
@@ -82,22 +87,22 @@ function groupByShard(journals: readonly Journal[]): Map<number, Journal[]> {
 
 /** Each distinct failure of any attempt, and the latest attempt of each run whose seed has never failed. */
 function listCountedRuns(journals: readonly Journal[]): JournalRun[] {
-  const others = new Map<string, JournalRun>();
+  const notFailed = new Map<string, JournalRun>();
   const failures = new Map<string, JournalRun>();
   for (const { header, lines } of journals) {
     for (const run of lines.filter((line) => line.line === 'run')) {
       const key = `${run.entry} ${header.shard.index} ${run.run}`;
       if (run.valid === false) {
-        others.delete(key);
+        notFailed.delete(key);
         failures.set(`${key} ${run.seed} ${String(run.failures)}`, { header, run });
       } else {
-        others.set(key, { header, run });
+        notFailed.set(key, { header, run });
       }
     }
   }
   const toSeedKey = ({ run }: JournalRun): string => `${run.entry} ${run.seed}`;
   const failedSeeds = new Set(failures.values().map(toSeedKey));
-  return [...failures.values(), ...others.values().filter((run) => !failedSeeds.has(toSeedKey(run)))];
+  return [...failures.values(), ...notFailed.values().filter((run) => !failedSeeds.has(toSeedKey(run)))];
 }
 
 function describeMissingShards(journals: readonly Journal[], { shard }: Expected): string[] {
@@ -120,7 +125,7 @@ function describeMissingShards(journals: readonly Journal[], { shard }: Expected
 }
 
 /** @param judged a header of the suite that is judged. Undefined if no suite matches what is expected. */
-function describeForeignSuite(
+function describeOtherSuite(
   suite: readonly Journal[],
   judged: Header | undefined,
   expected: Expected,
@@ -131,7 +136,7 @@ function describeForeignSuite(
     .filter((line) => line.line === 'run' && line.valid === false).length;
   const failedText = failedCount === 0 ? '' : ` (with ${plural(failedCount, 'failed run')})`;
   const shards = formatShards([...groupByShard(suite).keys()], header.shard.count) + failedText;
-  // Expecting the suite's own plan leaves only its commit to be compared.
+  // With this suite's plan in place of the expected one, `isExpected` compares only the commit.
   const isSameCommit =
     judged === undefined
       ? isExpected(header, { ...expected, plan: expected.plan && header.plan })

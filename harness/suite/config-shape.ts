@@ -162,16 +162,13 @@ export function requireConfig(value: unknown, place: Place): asserts value is Su
   const config = value as SuiteConfig;
   for (const [index, test] of config.tests.entries()) {
     const { profiles = [], runs, testCount } = test;
-    for (const name of profiles) requireProfile(config, name, place(['tests', index, 'profiles']));
+    const locate = (field: keyof SuiteTest): string => place(['tests', index, field]);
+    for (const name of profiles) requireProfile(config, name, locate('profiles'));
     if (runs !== undefined && testCount !== undefined)
-      throw new UsageError(
-        `${place(['tests', index, 'testCount'])}: means the same as runs; remove one of the two`,
-      );
+      throw new UsageError(`${locate('testCount')}: means the same as runs; remove one of the two`);
     if (test.caughtBy !== undefined && test.expect !== 'caught')
-      throw new UsageError(
-        `${place(['tests', index, 'caughtBy'])}: needs expect: 'caught'; add that, or remove it`,
-      );
-    requireMinRuns(test, place(['tests', index, 'minRuns']));
+      throw new UsageError(`${locate('caughtBy')}: needs expect: 'caught'; add that, or remove it`);
+    requireMinRuns(test, locate('minRuns'));
   }
 }
 

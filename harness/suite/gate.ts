@@ -5,18 +5,18 @@ import type { CodePlace } from '../history/code-place.ts';
 import type { NeededFaults } from '../findings/finding.ts';
 import type { RunKindMark } from '../history/external/run-traits.ts';
 
-/** The worst state first. `valid` is the verdict that the state gives the gate. */
+/** The worst state first. `word` labels an entry, `counted` follows a number of entries, and `valid` is the verdict. */
 export const ENTRY_STATES = {
-  failed: { word: 'FAIL', valid: false },
-  missed: { word: 'NOT CAUGHT', valid: false },
-  expired: { word: 'EXPIRED', valid: false },
-  refused: { word: 'REFUSED', valid: 'unknown' },
-  harness: { word: 'HARNESS', valid: 'unknown' },
-  unknown: { word: 'UNKNOWN', valid: 'unknown' },
-  old: { word: 'OLD', valid: true },
-  known: { word: 'KNOWN', valid: true },
-  caught: { word: 'CAUGHT', valid: true },
-  passed: { word: 'PASS', valid: true },
+  failed: { word: 'FAIL', counted: 'failed', valid: false },
+  missed: { word: 'NOT CAUGHT', counted: 'not caught', valid: false },
+  expired: { word: 'EXPIRED', counted: 'with an expired known failure', valid: false },
+  refused: { word: 'REFUSED', counted: 'refused', valid: 'unknown' },
+  harness: { word: 'HARNESS', counted: 'with an error in splitbrain', valid: 'unknown' },
+  unknown: { word: 'UNKNOWN', counted: 'unknown', valid: 'unknown' },
+  old: { word: 'OLD', counted: 'with old failures', valid: true },
+  known: { word: 'KNOWN', counted: 'with known failures', valid: true },
+  caught: { word: 'CAUGHT', counted: 'caught as expected', valid: true },
+  passed: { word: 'PASS', counted: 'passed', valid: true },
 } as const;
 
 /** The result of a suite's entry, such as `passed`, `failed` or `unknown`. */

@@ -34,6 +34,9 @@ const assertions = z.array(
 /** A run's directory, relative to the store. Journals may come from elsewhere, so the pattern forbids `..`. */
 const directory = z.string().regex(/^\w[\w.-]*\/\w[\w.-]*$/);
 
+const pointShape = z.tuple([z.enum(POINT_KINDS), count, count, z.string()]);
+const raceShape = z.object({ sentence: z.string(), pairs: z.array(texts), cause: z.string().optional() });
+
 const entryShape = z.object({
   name: z.string(),
   kind: z.enum(['test', 'caught', 'regression']),
@@ -62,14 +65,7 @@ const entryShape = z.object({
   /** The names of the `sometimes` that a pass needs. */
   required: texts.optional(),
   /** The lines, functions and branches of the node program, if the entry asks for coverage. */
-  points: z
-    .array(
-      z.object({
-        file: z.string(),
-        points: z.array(z.tuple([z.enum(POINT_KINDS), count, count, z.string()])),
-      }),
-    )
-    .optional(),
+  points: z.array(z.object({ file: z.string(), points: z.array(pointShape) })).optional(),
 });
 
 const headerShape = z.object({
@@ -132,12 +128,7 @@ const runShape = z.object({
   /** Why the run did not pass. */
   sentence: z.string().optional(),
   /** For each failure of a search for races: its own sentence, and the pairs of requests that have shown it. */
-  findings: z
-    .record(
-      z.string(),
-      z.object({ sentence: z.string(), pairs: z.array(texts), cause: z.string().optional() }),
-    )
-    .optional(),
+  findings: z.record(z.string(), raceShape).optional(),
   /** Why a search for races that has failed could not have passed either. */
   doubt: z.string().optional(),
   /** `usage`: the target cannot be run as it is written. */
@@ -263,15 +254,12 @@ export class JournalWriter implements Journal {
 }
 
 export function writeJournal({ store, header, lines, end }: Journal): string {
-  const home = join(store, DIRECTORY);
+  const folder = join(store, DIRECTORY);
   const name = `shard-${header.shard.index}-of-${header.shard.count}-${header.id}.jsonl`;
-  makeDirectory(home);
-  writeRunFile(
-    home,
-    name,
-    [header, ...lines, ...(end ? [end] : [])].map((line) => `${JSON.stringify(line)}\n`).join(''),
-  );
-  return join(home, name);
+  const allLines = end ? [header, ...lines, end] : [header, ...lines];
+  makeDirectory(folder);
+  writeRunFile(folder, name, allLines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+  return join(folder, name);
 }
 
 /** The paths of all journals in and below a directory. No link is followed. */
@@ -294,11 +282,12 @@ export function readJournal(file: string): Journal {
   );
   const header = headerShape.safeParse(first).data;
   if (header === undefined) throw new UsageError(`${file}: ${whyUnreadable(first)}`);
-  const all = others.flatMap((value) => lineShape.safeParse(value).data ?? []);
-  const lines = all
+  const readable = others.flatMap((value) => lineShape.safeParse(value).data ?? []);
+  const lines = readable
     .filter((line) => line.line !== 'end')
     .filter(({ entry }) => entry < header.entries.length);
-  const end = all.find((line) => line.line === 'end');
+  const end = readable.find((line) => line.line === 'end');
+  // The last line counts the lines before it, which shows lost ones. A damaged line is in `others`, but not in `lines`.
   const isWhole = end?.lines === lines.length && others.length === lines.length + 1;
   return { store: dirname(dirname(file)), header, lines, end: isWhole ? end : undefined };
 }

@@ -42,6 +42,8 @@ type Ruling = Pick<EntryVerdict, 'state' | 'words' | 'command'>;
 
 const SEEDS_KEPT = 20;
 
+const unknownBecause = (words: string): Ruling => ({ state: 'unknown', words });
+
 export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const { entry, runs, failures, noTime } = evidence;
   const count = (verdict: RunLine['valid']): number => runs.filter(({ valid }) => valid === verdict).length;
@@ -49,17 +51,10 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const blocking = failures
     .filter(({ blocks, shares }) => blocks && shares === undefined)
     .flatMap((group) => group.runs.slice(0, SEEDS_KEPT));
-  const succeeded = new Map<string, number>();
-  for (const [f, ok] of runs.flatMap((run) => Object.entries(run.succeeded ?? {})))
-    succeeded.set(f, (succeeded.get(f) ?? 0) + ok);
-  // The warnings of a search for races all begin alike, so a tally would keep only the first.
-  const notes =
-    findRunTraits(entry).search !== undefined
-      ? [...new Set(runs.flatMap((run) => run.notes ?? []))]
-      : runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
+  const notes = collectNotes(evidence);
   const leaderChanges = runs.flatMap((run) => run.leaderChanges ?? []);
   const unreachedFaults = listUnreachedFaults(evidence);
-  const ruling = entry.kind === 'caught' ? judgeVariant(evidence) : judgeTest(evidence);
+  const ruling = entry.kind === 'caught' ? judgeExpectedFailure(evidence) : judgeTest(evidence);
   return {
     name: entry.name,
     ...ruling,
@@ -69,11 +64,25 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     untested: entry.kind === 'test' ? listUntestedClaims(entry.claims, runs) : [],
     // Remarks on runs that have failed as expected are of no use.
     ...(notes.length > 0 && ruling.state !== 'caught' && { notes }),
-    succeeded: Object.fromEntries(succeeded),
+    succeeded: countSuccesses(runs),
     ...(entry.assertions && { assertions: evidence.assertions }),
     ms: sum(runs.map(({ ms }) => ms)),
     seeds: [...new Set(blocking.map(({ seed }) => seed))],
   };
+}
+
+function countSuccesses(runs: readonly RunLine[]): EntryVerdict['succeeded'] {
+  const totals = new Map<string, number>();
+  for (const [f, ok] of runs.flatMap((run) => Object.entries(run.succeeded ?? {})))
+    totals.set(f, (totals.get(f) ?? 0) + ok);
+  return Object.fromEntries(totals);
+}
+
+function collectNotes({ entry, runs }: EntryEvidence): readonly string[] {
+  // A tally merges notes that begin alike. All warnings of a search for races do, so it would keep only the first.
+  const isRaceSearch = findRunTraits(entry).search !== undefined;
+  if (isRaceSearch) return [...new Set(runs.flatMap((run) => run.notes ?? []))];
+  return runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
 }
 
 /** A search has about a hundred kinds of faults. So a family that no run has reached is named once, and comes first. */
@@ -97,10 +106,8 @@ function judgeTest(evidence: EntryEvidence): Ruling {
   if (expired.length > 0) {
     const [{ failures: kinds, expires, reason }] = expired;
     const remedy = 'Fix the bug and remove it from knownFailures, or extend its expiry date.';
-    return {
-      state: 'expired',
-      words: `The known failure "${kinds[0]}" (${reason}) expired on ${expires}. ${remedy}`,
-    };
+    const words = `The known failure "${kinds[0]}" (${reason}) expired on ${expires}. ${remedy}`;
+    return { state: 'expired', words };
   }
   const unknown =
     findRunError(evidence) ??
@@ -113,18 +120,16 @@ function judgeTest(evidence: EntryEvidence): Ruling {
     const state = failures.some(({ status }) => status === 'old') ? 'old' : 'known';
     return { state, words: `${describeFailedRuns(failures, runs)} ${failures[0].note}` };
   }
-  const outdatedNote = entry.isOutdated === true ? ` The regression ${OUTDATED_NOTE}` : '';
-  if (entry.kind === 'regression')
-    return {
-      state: 'passed',
-      words: `The bug did not occur in ${plural(runs.length, 'run')}.${outdatedNote}`,
-    };
+  if (entry.kind === 'regression') {
+    const note = entry.isOutdated === true ? ` The regression ${OUTDATED_NOTE}` : '';
+    return { state: 'passed', words: `The bug did not occur in ${plural(runs.length, 'run')}.${note}` };
+  }
   const passed = runs.filter(({ valid }) => valid === true).length;
   const rest = passed === runs.length ? '' : `, and ${runs.length - passed} had an unknown verdict`;
   return { state: 'passed', words: `${plural(passed, 'run')} passed${rest}.` };
 }
 
-function judgeVariant(evidence: EntryEvidence): Ruling {
+function judgeExpectedFailure(evidence: EntryEvidence): Ruling {
   const { entry, runs, failures, noTime, areShardsComplete } = evidence;
   const runError = findRunError(evidence);
   if (runError !== undefined) return runError;
@@ -137,10 +142,8 @@ function judgeVariant(evidence: EntryEvidence): Ruling {
   if (unknown !== undefined) return unknown;
   const by = entry.caughtBy === undefined ? '' : ` by ${entry.caughtBy}`;
   const missed = `The deliberate bug was not caught${by} in ${plural(runs.length, 'run')}`;
-  if (noTime > 0)
-    return { state: 'unknown', words: `${missed}, and there was no time for more. Raise the budget.` };
-  if (!areShardsComplete)
-    return { state: 'unknown', words: `${missed}, and its shard may not have finished.` };
+  if (noTime > 0) return unknownBecause(`${missed}, and there was no time for more. Raise the budget.`);
+  if (!areShardsComplete) return unknownBecause(`${missed}, and its shard may not have finished.`);
   const remedy =
     failures.length === 0
       ? 'Increase `runs`, or choose a workload and faults that trigger the bug.'
@@ -149,6 +152,7 @@ function judgeVariant(evidence: EntryEvidence): Ruling {
 }
 
 function describeFailedRuns(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {
+  // A run with several findings is split into parts, which refer to it as `whole`. It counts once.
   const failed = new Set(groups.flatMap((group) => group.runs).map((run) => run.whole ?? run)).size;
   const names = groups.map(({ failure, finding }) => finding?.name ?? failure);
   return `${failed} of ${plural(runs.length, 'run')} failed: ${names.join('; ')}.`;
@@ -170,27 +174,19 @@ function findUnmetAssertions({ entry, assertions }: EntryEvidence): Ruling | und
   const missing = listUnmetAssertions(assertions, entry.required ?? []);
   if (missing.length === 0) return undefined;
   const remedy = 'Increase `runs`, or choose a workload and faults that make the condition true.';
-  return {
-    state: 'unknown',
-    words: `Required assertions were never true in a checked run: ${formatAssertionNames(missing)}. ${remedy}`,
-  };
+  const names = formatAssertionNames(missing);
+  return unknownBecause(`Required assertions were never true in a checked run: ${names}. ${remedy}`);
 }
 
 function findTooFewVerdicts(evidence: EntryEvidence): Ruling | undefined {
   const { entry, runs, noTime } = evidence;
-  const state = 'unknown';
-  if (runs.length === 0) {
-    const why =
-      noTime > 0
-        ? 'The time budget ran out before this test started. Raise the budget, or add shards.'
-        : 'The test did not run.';
-    return { state, words: why };
-  }
+  const tooLate = 'The time budget ran out before this test started. Raise the budget, or add shards.';
+  if (runs.length === 0) return unknownBecause(noTime > 0 ? tooLate : 'The test did not run.');
   if (findRunTraits(entry).isExhaustive) return findUntriedPairs(evidence);
   // The runs of a regression are too short for a verdict each. But any of them may show its bug, so all must be made.
   if (entry.kind === 'regression') {
     const words = `The time budget was too short for ${noTime} of this test's runs. Raise the budget, or add shards.`;
-    return noTime === 0 ? undefined : { state, words };
+    return noTime === 0 ? undefined : unknownBecause(words);
   }
   const tally = new UnknownRunTally();
   for (const { seed, workload, valid, families, planned = families, sentence = '' } of runs)
@@ -198,30 +194,27 @@ function findTooFewVerdicts(evidence: EntryEvidence): Ruling | undefined {
       { seed, workload, faults: planned.map((family) => ({ plan: { family } })) },
       { valid, unknown: sentence },
     );
-  const { state: unjudged } = tally;
-  if (hasEnoughVerdicts(runs.length, unjudged)) return undefined;
-  const [{ reason, seeds }] = unjudged.reasons;
-  const part = unjudged.untested.at(0);
-  const words = part
-    ? `The verdict is unknown for the ${plural(part.runs, 'run')} with ${part.part}.`
-    : `Unknown verdict in ${unjudged.runs} of ${plural(runs.length, 'run')}: ${reason}`;
-  return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
+  const unknownRuns = tally.state;
+  if (hasEnoughVerdicts(runs.length, unknownRuns)) return undefined;
+  const [{ reason, seeds }] = unknownRuns.reasons;
+  // A workload or a fault family whose runs all lack a verdict explains more than the commonest reason.
+  const untested = unknownRuns.untested.at(0);
+  const words = untested
+    ? `The verdict is unknown for the ${plural(untested.runs, 'run')} with ${untested.part}.`
+    : `Unknown verdict in ${unknownRuns.runs} of ${plural(runs.length, 'run')}: ${reason}`;
+  return { state: 'unknown', words, command: commandFor(entry, (untested?.seeds ?? seeds)[0]) };
 }
 
 /** Each run of an exhaustive search for races tries other pairs of requests, so a pass needs all of them. */
 function findUntriedPairs({ entry, runs, noTime, areShardsComplete }: EntryEvidence): Ruling | undefined {
-  const state = 'unknown';
   const incomplete = runs.find(({ valid, doubt }) => valid === 'unknown' || doubt !== undefined);
-  if (incomplete !== undefined)
-    return {
-      state,
-      words: incomplete.doubt ?? incomplete.sentence ?? '',
-      command: commandFor(entry, incomplete.seed),
-    };
-  if (noTime > 0) return { state, words: 'Some pairs were not tried. Raise the budget, or add shards.' };
-  return areShardsComplete
-    ? undefined
-    : { state, words: 'A shard has not finished, so some pairs may be untried.' };
+  if (incomplete !== undefined) {
+    const words = incomplete.doubt ?? incomplete.sentence ?? '';
+    return { state: 'unknown', words, command: commandFor(entry, incomplete.seed) };
+  }
+  if (noTime > 0) return unknownBecause('Some pairs were not tried. Raise the budget, or add shards.');
+  if (!areShardsComplete) return unknownBecause('A shard has not finished, so some pairs may be untried.');
+  return undefined;
 }
 
 /** A run without a verdict has tested nothing, so it does not count towards `minRuns`. */
@@ -233,10 +226,8 @@ function findTooFewRuns(evidence: EntryEvidence): Ruling | undefined {
   let remedy = 'Raise `runs`, because some runs had an unknown verdict.';
   if (!areShardsComplete) remedy = 'A shard has not finished.';
   else if (judged + noTime >= minRuns) remedy = 'Raise the budget, or add shards.';
-  return {
-    state: 'unknown',
-    words: `Only ${plural(judged, 'run')} had a verdict, and minRuns is ${formatCount(minRuns)}. ${remedy}`,
-  };
+  const words = `Only ${plural(judged, 'run')} had a verdict, and minRuns is ${formatCount(minRuns)}.`;
+  return unknownBecause(`${words} ${remedy}`);
 }
 
 function findUnmetRequirements({ entry, runs, noTime, hasAllShards }: EntryEvidence): Ruling | undefined {

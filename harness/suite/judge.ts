@@ -32,7 +32,7 @@ export function judgeSuite(joined: Joined, store: string, expected: Expected = {
 }
 
 export function judgeJournals(joined: Joined, store: string, { shard }: Expected = {}): Judgement {
-  const header = joined.own.at(-1)?.header;
+  const header = joined.judged.at(-1)?.header;
   const { entries, findings, notes, untested, unreached, runsOfFindings } =
     header === undefined ? NO_RESULTS : judgeEntries(joined, header, store, shard);
   const { problems } = joined;
@@ -71,12 +71,14 @@ function judgeEntries(
   store: string,
   shard: number | undefined,
 ): Pick<Gate & Judgement, keyof typeof NO_RESULTS> {
-  const { whole } = joined;
+  const { completeAttempts } = joined;
+  const endLines = completeAttempts.flatMap(({ end }) => end ?? []);
   const runs = joined.runs.map(({ run }) => run);
-  const lines = joined.own.flatMap((journal) => journal.lines.filter(({ line }) => line !== 'run'));
+  const lines = joined.judged.flatMap((journal) => journal.lines.filter(({ line }) => line !== 'run'));
   const runsByEntry = Map.groupBy(runs, ({ entry }) => entry);
+  // `started` begins with the date, and dates in ISO 8601 compare as text.
   const expired = header.known.filter(({ expires }) => expires < header.started.slice(0, 10));
-  const areShardsComplete = whole.length === (shard === undefined ? header.shard.count : 1);
+  const areShardsComplete = completeAttempts.length === (shard === undefined ? header.shard.count : 1);
   // A single shard has too few runs to say that a failure is gone, or that a requirement is never met.
   const hasAllShards = shard === undefined || header.shard.count === 1;
   const shares = measureShares(header, runs).map((share) => judgeShare(share, header, lines, hasAllShards));
@@ -89,8 +91,8 @@ function judgeEntries(
       entry,
       runs: runsByEntry.get(index) ?? [],
       failures: groups.filter((group) => group.entry === index),
-      noTime: sum(whole.map(({ end }) => end?.left.at(index) ?? 0)),
-      leftFaults: whole.flatMap(({ end }) => end?.leftFaults?.at(index) ?? []),
+      noTime: sum(endLines.map(({ left }) => left.at(index) ?? 0)),
+      leftFaults: endLines.flatMap(({ leftFaults }) => leftFaults?.at(index) ?? []),
       areShardsComplete,
       hasAllShards,
       expired: expired.filter((known) => known.entries.includes(index)),
@@ -125,47 +127,31 @@ function describeAbsentKnownFailures(
     if (runCount === 0) return [];
     const failedRuns = groups.filter(({ entry }) => indexes.includes(entry)).flatMap(({ runs }) => runs);
     const { targetName } = entries[indexes[0]];
-    return failures
-      .filter((name) => !failedRuns.some((run) => hasFailure(run, name)))
-      .map(
-        (name) =>
-          `The known failure "${name}" of ${targetName} did not occur in ${plural(runCount, 'run')}. ` +
-          'If the bug is fixed, remove it from knownFailures.',
-      );
+    const absent = failures.filter((name) => !failedRuns.some((run) => hasFailure(run, name)));
+    const rest = `did not occur in ${plural(runCount, 'run')}. If the bug is fixed, remove it from knownFailures.`;
+    return absent.map((name) => `The known failure "${name}" of ${targetName} ${rest}`);
   });
 }
 
 /** Whether another suite found a violation in the same commit. That counts, whatever its plan was. */
-function hasViolationInOtherSuite({ own, foreign }: Joined, store: string): boolean {
-  const commit = own.at(0)?.header.checkout;
-  return foreign
-    .filter(([{ header }]) => own.length > 0 && commitWords(header.checkout) === commitWords(commit))
+function hasViolationInOtherSuite({ judged, otherSuites }: Joined, store: string): boolean {
+  if (judged.length === 0) return false;
+  const commit = commitWords(judged[0].header.checkout);
+  return otherSuites
+    .filter(([{ header }]) => commitWords(header.checkout) === commit)
     .some((suite) => judgeSuite(joinAttempts(suite), store).findings.some(({ blocks }) => blocks));
 }
 
-const STATE_WORDS: Readonly<Record<EntryState, string>> = {
-  failed: 'failed',
-  missed: 'not caught',
-  expired: 'with an expired known failure',
-  refused: 'refused',
-  harness: 'with an error in splitbrain',
-  unknown: 'unknown',
-  old: 'with old failures',
-  known: 'with known failures',
-  caught: 'caught as expected',
-  passed: 'passed',
-};
-
 function formatHeadline(
   entries: readonly EntryVerdict[],
-  { own, problems, runs }: Joined,
+  { judged, problems, runs }: Joined,
   shard?: number,
 ): string {
   const counts = STATES.flatMap((wanted) => {
     const { length } = entries.filter(({ state }) => state === wanted);
-    return length === 0 ? [] : `${length} ${STATE_WORDS[wanted]}`;
+    return length === 0 ? [] : `${length} ${ENTRY_STATES[wanted].counted}`;
   });
-  const shardCount = own.at(0)?.header.shard.count ?? 1;
+  const shardCount = judged.at(0)?.header.shard.count ?? 1;
   const isOneOfSeveral = shard !== undefined && shardCount > 1;
   const sentences: string[] = [];
   if (isOneOfSeveral) sentences.push(`Shard ${shard} of ${shardCount}.`);
@@ -188,19 +174,25 @@ function describeShortfall(entries: readonly EntryVerdict[], made: number): stri
   ];
 }
 
-function describeEffort(entries: readonly EntryVerdict[], { runs, whole, own }: Joined): string {
-  const times = whole.map(({ end }) => end?.elapsedMs ?? 0);
-  const shortest = formatDuration(Math.min(...times));
-  const longest = formatDuration(Math.max(...times));
-  const took =
-    times.length > 1 ? ` in ${times.length} shards of ${shortest} to ${longest}` : ` in ${longest}`;
-  const made = `${plural(runs.length, 'run')}${times.length === 0 ? '' : took}.`;
+function describeEffort(
+  entries: readonly EntryVerdict[],
+  { runs, completeAttempts, judged }: Joined,
+): string {
+  const elapsedMs = completeAttempts.map(({ end }) => end?.elapsedMs ?? 0);
+  const made = `${plural(runs.length, 'run')}${describeElapsed(elapsedMs)}.`;
   const unfinished = entries.filter((entry) => entry.runs.noTime > 0);
   if (unfinished.length === 0) return made;
-  const budget = formatDuration(own.at(-1)?.header.budgetMs ?? 0);
+  const budget = formatDuration(judged.at(-1)?.header.budgetMs ?? 0);
   const left = plural(sum(unfinished.map((entry) => entry.runs.noTime)), 'more run');
   const named = unfinished.map(({ name, runs: { noTime } }) => `${noTime} of ${name}`);
   return `${made} In the budget of ${budget} there was no time for ${left}: ${named.join('; ')}.`;
+}
+
+function describeElapsed(msByShard: readonly number[]): string {
+  if (msByShard.length === 0) return '';
+  const longest = formatDuration(Math.max(...msByShard));
+  if (msByShard.length === 1) return ` in ${longest}`;
+  return ` in ${msByShard.length} shards of ${formatDuration(Math.min(...msByShard))} to ${longest}`;
 }
 
 const SEED_SOURCES: Readonly<Record<Header['seedFrom'], string>> = {
@@ -211,15 +203,13 @@ const SEED_SOURCES: Readonly<Record<Header['seedFrom'], string>> = {
   given: 'as given',
 };
 
-function describeOrigin({ own }: Joined): Pick<Gate, 'origin' | 'profile' | 'seeds'> {
-  const header = own.at(-1)?.header;
+function describeOrigin({ judged }: Joined): Pick<Gate, 'origin' | 'profile' | 'seeds'> {
+  const header = judged.at(-1)?.header;
   if (header === undefined) return { origin: 'None.', seeds: [] };
   const { checkout, seedFrom, profile } = header;
-  const seeds = [...new Set(own.map((journal) => journal.header.seed))];
-  const seedText =
-    seeds.length === 1
-      ? `Seed ${seeds[0]}, ${SEED_SOURCES[seedFrom]}`
-      : 'A seed for each shard (see gate.json)';
+  const seeds = [...new Set(judged.map((journal) => journal.header.seed))];
+  const sharedSeed = `Seed ${seeds[0]}, ${SEED_SOURCES[seedFrom]}`;
+  const seedText = seeds.length === 1 ? sharedSeed : 'A seed for each shard (see gate.json)';
   const parts = [seedText, commitWords(checkout), ...(profile === undefined ? [] : [`profile ${profile}`])];
   return { origin: `${parts.join('; ')}.`, profile, seeds };
 }

@@ -80,8 +80,8 @@ const DEFAULT_SHRINK_TIME = '20s';
 const SIM_SPEED = 40;
 const CLUSTER_MS = 10_000;
 const SEEDS_MAX = 1_000_000_000;
-/** `chooseFirstSeed` tries `tried` seeds, looks at `runs` runs from each, and wants each fault in `planning` runs. */
-const SEED_CHOICE = { tried: 200, runs: 20, planning: 2 };
+/** The limits of `chooseFirstSeed`. */
+const SEED_CHOICE = { candidatesMax: 200, runsExaminedMax: 20, runsWantedPerFault: 2 };
 
 /** Rewrites a target's path from the configuration's directory to the working directory. */
 export function resolveTarget(home: string, target: string): string {
@@ -92,26 +92,24 @@ export function resolveTarget(home: string, target: string): string {
 export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promise<PlannedEntry> {
   const target = resolveTarget(home, entry.target);
   const { seed, shrink = true, ...rest } = entry;
-  const fields: RunOptions = {
-    ...rest,
-    schedule: entry.schedule && relative('', resolve(home, entry.schedule)),
-  };
+  const schedule = entry.schedule && relative('', resolve(home, entry.schedule));
+  const fields: RunOptions = { ...rest, schedule };
   const options = Object.fromEntries(listGiven(fields).map(([name]) => [name, fields[name]]));
   const subject = await loadSubject(target, options);
   const { testbed, runtime } = subject;
   refuseConflicts(entry, subject);
   const hasFixedFaults = listGiven(entry).some(([, row]) => row.fixesFaults);
   const isSearched = runtime.simulates === true && (entry.search ?? !hasFixedFaults);
-  const { command, requirements, values, runsMin = 1, ...runs } = planRuns(subject, options, isSearched);
+  const { command, requirements, values, runsMin = 1, ...plan } = planRuns(subject, options, isSearched);
   const runCount = Math.max(entry.runs, runsMin);
-  const createScenario = runtime.simulates ? runs.createScenario : undefined;
+  const createScenario = runtime.simulates ? plan.createScenario : undefined;
   const { counted, ...coverageFields } = await planCoverage(entry, testbed);
   const listPlanned =
     createScenario && ((runSeed: string) => listPlannedRequirements(testbed, createScenario(runSeed)));
-  const first = String(
+  const firstSeed = String(
     seed ?? chooseFirstSeed(suiteSeed, { ...entry, runs: runCount }, requirements, listPlanned),
   );
-  const drawRun = (run: number): Scenario => runs.createScenario(seedAfter(first, run));
+  const drawRun = (run: number): Scenario => plan.createScenario(seedAfter(firstSeed, run));
   return {
     about: {
       ...describeTarget(target, testbed, entry.variant),
@@ -121,20 +119,20 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
       requires: [...dropUnplannedAttack(requirements, drawRun, runCount)],
       minRuns: entry.minRuns,
       command,
-      environment: runs.fixed.environment,
+      environment: plan.fixed.environment,
       ...coverageFields,
     },
     testbed,
     createScenario,
-    listFaults: (runSeed) => listPlannedKinds(runs.createScenario(runSeed)),
+    listFaults: (runSeed) => listPlannedKinds(plan.createScenario(runSeed)),
     runs: runCount,
-    seedAt: (run) => seedAfter(first, run),
+    seedAt: (run) => seedAfter(firstSeed, run),
     runMs: estimateRunMs(runtime.name, values.timeLimit),
     extras: defined({ verifyDeterminism: values.verifyDeterminism, counted, checkMs: values.checkLimit }),
     words: (runSeed) => ['test', target, ...toArguments({ ...options, seed: runSeed })],
     isSearched,
     survives: findKind(testbed.target, runtime).search?.continuesAfterFailure,
-    invocation: runs.invocation,
+    invocation: plan.invocation,
     failFast: entry.failFast === true,
     shrinkMs: parseShrinkMs(shrink),
   };
@@ -213,7 +211,8 @@ function chooseFirstSeed(
 ): string {
   const first = createHash('sha256').update(`${suiteSeed}\n${name}`).digest().readUIntBE(0, 6) % SEEDS_MAX;
   if (listPlanned === undefined || !requirements.some(isFaultRequirement)) return String(first);
-  const runCount = Math.min(runs, SEED_CHOICE.runs);
+  const runCount = Math.min(runs, SEED_CHOICE.runsExaminedMax);
+  // The candidates are `first + offset`. Runs have consecutive seeds, so neighbouring candidates share most of them.
   const cache: Set<Requirement>[] = [];
   const plannedAt = (offset: number): Set<Requirement> =>
     (cache[offset] ??= listPlanned(String(first + offset)));
@@ -221,14 +220,14 @@ function chooseFirstSeed(
     (requirement) => isNamedFault(requirement) || parseClaimRequirement(requirement) !== undefined,
   );
   const scoreShortfall = (offset: number, fault: Requirement): number => {
-    let missingRuns = Math.min(runCount, SEED_CHOICE.planning);
+    let missingRuns = Math.min(runCount, SEED_CHOICE.runsWantedPerFault);
     for (let run = 0; run < runCount && missingRuns > 0; run++)
       if (plannedAt(offset + run).has(fault)) missingRuns--;
     // A fault that no run plans outweighs all faults that are planned only once.
     return missingRuns > 1 ? namedFaults.length + 1 : missingRuns;
   };
   let best = { offset: 0, shortfall: Infinity };
-  for (let offset = 0; offset < SEED_CHOICE.tried && best.shortfall > 0; offset++) {
+  for (let offset = 0; offset < SEED_CHOICE.candidatesMax && best.shortfall > 0; offset++) {
     // The budget may allow only the first run, so that run must have a fault, and an attack if one is required.
     if (!plannedAt(offset).has(ANY_FAULT)) continue;
     if (requirements.includes(FAILOVER) && !plannedAt(offset).has(FAILOVER)) continue;
@@ -256,12 +255,13 @@ export function describeTarget(
   { target }: Testbed,
   variant: string | undefined,
 ): Pick<JournalEntry, 'target' | 'targetName' | 'variant' | 'mistake' | 'caughtBy' | 'claims'> {
+  const declared = variant === undefined ? undefined : target.variants?.[variant];
   return {
     target: relativeTargetPath(process.cwd(), reference),
     targetName: target.name,
     variant,
-    mistake: target.variants?.[variant ?? '']?.mistake,
-    caughtBy: target.variants?.[variant ?? '']?.caughtBy,
+    mistake: declared?.mistake,
+    caughtBy: declared?.caughtBy,
     claims: target.claims.map(({ property }) => property),
   };
 }

@@ -113,6 +113,7 @@ export class InvariantReader {
         previousReplies = result.outcome === 'mixed moments' ? reads.hashReplies() : undefined;
       } catch (error) {
         if (error instanceof UsageError) throw error;
+        // `within` has timed out, or a read has failed. With its own driver, a function may wait for a database unseen.
         if (reads.isStuck && !this.#hasDriver)
           return { outcome: 'unclear', why: `its function did not return within ${options.timeoutMs} ms` };
         return { outcome: 'unreachable', why: messageOf(error) };
@@ -150,31 +151,31 @@ export class InvariantReader {
   ): Promise<LookWithResult | FailedAttempt> {
     const check = this.#check;
     const [call] = await Promise.allSettled([this.#call(reads.databases, succeeded)]);
-    reads.hasEnded = true;
-    // The function may have caught this error, and returned as if it had seen the data.
-    if (reads.failure !== undefined) throw reads.failure;
-    if (call.status === 'fulfilled' && reads.isUnawaited)
+    reads.end();
+    if (call.status === 'fulfilled' && reads.hasUnawaitedRead)
       throw new UsageError(`it did not wait for the result of a read${atFunction(check)}; add await`);
     const { readers } = reads;
     // A snapshot of a database counts as one moment, and so does each read outside a snapshot.
     const moments = sum(readers.map((reader) => reader.moments));
-    const isHeld = call.status === 'fulfilled' && listViolations(call.value).length === 0;
-    reads.remember();
+    const violations = call.status === 'fulfilled' ? listViolations(call.value) : [messageOf(call.reason)];
+    const isHeld = violations.length === 0;
+    reads.saveForNextLook();
     // The clients wait for the first look, so it makes no further query if the invariant holds.
     const needsProof = phase !== 'first' || !isHeld;
     if (needsProof && (await reads.hasReplacedTable())) return TABLE_REPLACED;
     if (!isHeld && moments > 1 && reads.hashReplies() !== previousReplies) return MIXED_MOMENTS;
-    if (call.status === 'rejected' && !meansViolation(call.reason, this.#hasDriver || moments === 0)) {
+    const mayUseDriver = this.#hasDriver || moments === 0;
+    if (call.status === 'rejected' && !meansViolation(call.reason, { mayUseDriver })) {
       // If a database is down, that explains the error, and `ping` rejects.
       for (const reader of readers) await reader.ping();
       const why = `it threw "${describeThrown(call.reason)}". If that means a violation, return false instead`;
       return { outcome: 'threw', why };
     }
-    const isSilent = call.status === 'fulfilled' && call.value === undefined;
+    const returnedNothing = call.status === 'fulfilled' && call.value === undefined;
     return {
       outcome: isHeld ? 'held' : 'violated',
-      violations: call.status === 'fulfilled' ? listViolations(call.value) : [messageOf(call.reason)],
-      isSilent: isSilent && !ASSERTION.test(String(check).replaceAll(STRING_LITERALS, '')),
+      violations,
+      isSilent: returnedNothing && !ASSERTION.test(String(check).replaceAll(STRING_LITERALS, '')),
       emptyTables: phase === 'last' ? await reads.listEmptyTables() : [],
       reads: isHeld ? {} : reads.listTables(this.#hasDriver),
       digest: wantsDigest ? await reads.digest(succeeded.length) : '',
@@ -196,16 +197,13 @@ export class InvariantReader {
   }
 }
 
-/**
- * Whether a thrown error says that the invariant is violated. Throws a UsageError if it is a bug in the invariant.
- *
- * @param mayBeDriver whether the error may come from a driver of the function's own. Only an assertion counts then.
- */
-function meansViolation(error: unknown, mayBeDriver: boolean): boolean {
+/** Whether a thrown error says that the invariant is violated. Throws a UsageError if it is a bug in the invariant. */
+function meansViolation(error: unknown, { mayUseDriver }: { mayUseDriver: boolean }): boolean {
   if (error instanceof UsageError) throw error;
   if (isProgrammingError(error)) throw new UsageError(describeThrown(error), { cause: error });
   if (isFetchFailure(error)) return false;
-  return !mayBeDriver || (error instanceof Error && error.name === 'AssertionError');
+  // The function's own driver throws errors too, which say nothing about the data. Only an assertion counts then.
+  return !mayUseDriver || (error instanceof Error && error.name === 'AssertionError');
 }
 
 function listViolations(result: unknown): readonly Json[] {

@@ -46,19 +46,16 @@ class TrackedPromise<T> extends Promise<T> {
 export class Reads {
   readonly databases: Record<string, Database> = {};
   readonly readers: Reader[] = [];
-  /** The first read that a database did not serve. */
-  failure: Unreachable | undefined;
-  /** Whether the function has returned or thrown. */
-  hasEnded = false;
+  /** The error of the first read that a database did not serve. */
+  #failure: Unreachable | undefined;
+  #hasEnded = false;
   readonly #reads: { readonly result: TrackedPromise<unknown>; isPending: boolean; reply?: unknown }[] = [];
   readonly #services: (Pick<DatabaseAddress, 'name' | 'wire'> & { reader: Reader | undefined })[] = [];
-  #hasUnreadableService = false;
 
   /** @param onAddressRead called when the function reads a field such as `url`, with which it can use its own driver */
   add({ name, wire, address }: DatabaseAddress, reader: Reader | undefined, onAddressRead: () => void): void {
     this.#services.push({ name, wire, reader });
-    if (reader === undefined) this.#hasUnreadableService = true;
-    else this.readers.push(reader);
+    if (reader !== undefined) this.readers.push(reader);
     const refuse = (method: string, needed: string): never => {
       throw new UsageError(`${name}.${method}() works only with ${needed}(); use ${name}.url with a driver`);
     };
@@ -74,7 +71,7 @@ export class Reads {
           reader?.command?.([command, ...words]) ?? refuse('command', 'redis'),
           CHANGES_SETTING.command.test(command),
         ),
-      received: () => this.#track(reader?.list?.() ?? refuse('received', 'httpMock'), false),
+      received: () => this.#track(reader?.list?.() ?? refuse('received', 'httpMock')),
     };
     this.databases[name] = new Proxy(database, {
       get(_, field: keyof Database) {
@@ -84,14 +81,20 @@ export class Reads {
     });
   }
 
-  get isUnawaited(): boolean {
+  /** Call when the function has ended. Throws the error of an unserved read, which the function may have caught. */
+  end(): void {
+    this.#hasEnded = true;
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  get hasUnawaitedRead(): boolean {
     return this.#reads.some(({ result, isPending }) => isPending || !result.isAwaited);
   }
 
   /** Whether the function has got all its replies, and has still not ended. */
   get isStuck(): boolean {
-    const isServed = this.#reads.length > 0 && this.failure === undefined;
-    return !this.hasEnded && isServed && !this.#reads.some(({ isPending }) => isPending);
+    const isServed = this.#reads.length > 0 && this.#failure === undefined;
+    return !this.#hasEnded && isServed && !this.#reads.some(({ isPending }) => isPending);
   }
 
   hashReplies(): string {
@@ -105,9 +108,11 @@ export class Reads {
     const hasSeenNoRead = this.readers.every(({ digests }) => digests.length === 0);
     if (hasSeenNoRead) for (const reader of this.readers) await reader.digestAll();
     const digests = this.readers.flatMap((reader) => reader.digests.toSorted());
-    return hash('sha1', [...digests, hasSeenNoRead && this.#hasUnreadableService ? successes : ''].join());
+    const mayMissData = hasSeenNoRead && this.#services.some(({ reader }) => reader === undefined);
+    return hash('sha1', [...digests, mayMissData ? successes : ''].join());
   }
 
+  /** A function with a driver of its own may have read any table of any service. */
   listTables(hasDriver: boolean): InvariantReads {
     const used = this.#services.filter(({ reader }) => hasDriver || (reader?.moments ?? 0) > 0);
     return Object.fromEntries(
@@ -115,7 +120,7 @@ export class Reads {
     );
   }
 
-  remember(): void {
+  saveForNextLook(): void {
     for (const reader of this.readers) reader.remember?.();
   }
 
@@ -128,7 +133,7 @@ export class Reads {
     return (await Promise.all(this.readers.flatMap((reader) => reader.listEmptyTables?.() ?? []))).flat();
   }
 
-  #track<T>(reading: Promise<unknown>, isSetting: boolean): Promise<T> {
+  #track<T>(reading: Promise<unknown>, changesSetting = false): Promise<T> {
     const result = new TrackedPromise<T>((resolve, reject) => {
       reading.then(
         (reply) => {
@@ -137,7 +142,7 @@ export class Reads {
         },
         (error: unknown) => {
           read.isPending = false;
-          if (error instanceof Unreachable) this.failure ??= error;
+          if (error instanceof Unreachable) this.#failure ??= error;
           reject(error);
         },
       );
@@ -145,7 +150,7 @@ export class Reads {
     const read = { result, isPending: true };
     // Without a handler, a failed read that nothing waits for would be an unhandled rejection.
     void Promise.prototype.then.call(result, undefined, () => undefined);
-    if (!isSetting) this.#reads.push(read);
+    if (!changesSetting) this.#reads.push(read);
     return result;
   }
 }

@@ -119,6 +119,7 @@ export class InvariantWatch {
       if (this.#stop.aborted) return;
       const begunNs = time.now();
       const look = await this.#check('during', { mustHold: !this.isEventual });
+      // A look without a result may have waited for its timeout, which says nothing about the load that it causes.
       tookMs = look?.outcome === 'held' ? (time.now() - begunNs) / NANOS_PER_MS : 0;
     }
   }

@@ -196,14 +196,11 @@ export function formatCommand(
   return withVariables(scenario, `npx splitbrain ${name} ${quoted(fromHere(path))}${flag}`);
 }
 
-/**
- * Returns the text of a `repro.json`: JSON with one line for each field, and one line for each fault and operation.
- *
- * @param path the file's name in the field `repeat`, which tells a person who opens the file how to run it
- */
+/** The text of a `repro.json`. `path` goes into the field `repeat`, which tells a reader how to run the file. */
 export function formatRepro(repro: Repro, path: string = RUN_FILES.repro): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions, setup } = repro;
-  // Only a run knows whether its tokens are simulated. The repro of a real run may lack `runtime` too.
+  // Learns the secrets in the operations, which `hideInJson` hides below. `isSimulated` is left out, because the repro
+  // of a real run may lack `runtime` too, and its tokens must not be taken for simulated ones.
   for (const operation of scenario.operations ?? []) noteOperation(operation, { isListed: true });
   const mapFindingsByName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
     repro.findings &&
@@ -211,18 +208,8 @@ export function formatRepro(repro: Repro, path: string = RUN_FILES.repro): strin
   const findings = mapFindingsByName(({ requests }) => requests);
   const details = mapFindingsByName(({ tables, cause }) => ({ tables, cause: cause && formatName(cause) }));
   const repeat = formatCommand('replay', path, repro);
-  const metadata = defined({
-    repeat,
-    runtime,
-    shrunk,
-    fails,
-    certain,
-    findings,
-    details,
-    kept,
-    versions,
-    setup,
-  });
+  const aboutFailure = { runtime, shrunk, fails, certain, findings, details, kept };
+  const metadata = defined({ repeat, ...aboutFailure, versions, setup });
   const lines = [
     '{',
     `  "splitbrainRepro": ${FORMAT_VERSION},`,

@@ -45,23 +45,19 @@ export interface StoredRun extends Omit<Repro, 'failure'> {
   readonly notes: readonly string[];
 }
 
-/**
- * Reads a run directory (or the `test.json` in one), or a `repro.json`. Throws a UsageError that names the file and the
- * field when the path is neither, or when something is missing or malformed. Also throws one that names the variable
- * to set if the run's settings had a secret.
- */
+/** Throws a UsageError that names the file and the field that is wrong, or the variable that must supply a secret. */
 export async function readStoredRun(path: string): Promise<StoredRun> {
-  if (!existsSync(path)) {
+  if (!existsSync(path))
     throw new UsageError(
       `${path} does not exist; pass a run directory, such as store/latest, or a repro.json`,
     );
-  }
   const realPath = realpathSync(path);
   if (statSync(realPath).isDirectory()) return readRunDirectory(realPath);
   if (basename(realPath) === RUN_FILES.plan) return readRunDirectory(dirname(realPath));
   return fromRepro(readRepro(realPath), realPath, path);
 }
 
+/** Restores the secrets that the file has only as placeholders, and decides whether the run is outdated. */
 function prepareForRepetition(stored: StoredRun): StoredRun {
   // An exhaustive search tries all interleavings again, so it depends on no timing.
   const needsTiming = stored.failure !== undefined && !findRunTraits(stored.scenario).isExhaustive;
@@ -93,9 +89,10 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
   const { plan, history, results, complete, notes } = await loadRun(directory);
   const file = join(directory, RUN_FILES.plan);
   const wasSimulated = isSimulator(plan.runtime);
-  // A run of `splitbrain races` has no clients. Its `search` can list the races that the history shows.
+  // A run of `splitbrain races` has no clients, but a `search`, which can list the races that the history shows.
   const { hasClients, search } = findRunTraits(plan);
   const hadRealClients = !wasSimulated && hasClients;
+  // A run in steps chooses its own times, and does not rely on recorded ones.
   const needsTimingNote = hadRealClients && plan.steps === undefined;
   const failure = findDecidingCheck(results, false);
   const repro = readStoredRepro(directory);

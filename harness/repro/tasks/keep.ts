@@ -153,12 +153,17 @@ function suggestConfig(kept: ReproDraft): string {
   ].join('\n');
 }
 
-function writeRegression(directory: string, draft: ReproDraft, target: string, givenName?: string): string {
-  const repro = prepareRepro(directory, draft);
+/** The name of the target, the failure and a hash of the scenario, such as `raft-linearizable-3fa2c1`. */
+function makeFileName(target: string, repro: ReproDraft): string {
+  // The summary of a finding is its name, as in `races: lost update [item.stock]`. The `]` would give a second dash.
   const failure = repro.findings === undefined ? repro.failure.kind : repro.failure.summary.replace(/]$/, '');
   const digest = hash('sha256', JSON.stringify(repro.scenario));
-  const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest.slice(0, 6)}`;
-  const name = `${(givenName ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
+  return `${target}-${failure.slice(0, NAME_MAX)}-${digest.slice(0, 6)}`.replaceAll(/[^\w.-]+/g, '-');
+}
+
+function writeRegression(directory: string, draft: ReproDraft, target: string, givenName?: string): string {
+  const repro = prepareRepro(directory, draft);
+  const name = `${(givenName ?? makeFileName(target, repro)).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
   if (existsSync(file) && readFileSync(file, 'utf8') !== formatRepro(repro, file))
     throw new UsageError(`${file} already contains a different regression; choose another --name`);
@@ -166,6 +171,7 @@ function writeRegression(directory: string, draft: ReproDraft, target: string, g
   return file;
 }
 
+/** One regression for each selected finding of a search for races. Undefined for any other run. */
 function splitFindings(stored: StoredRun, options: KeepOptions): ReproDraft[] | undefined {
   const runKind = findRunKind(stored.scenario);
   runKind.assertKeepable?.(stored.scenario);
@@ -194,8 +200,9 @@ async function shrinkIfSimulated(
   const given = toRepro(run);
   const symptoms = stored.results && symptomsOf(stored.results);
   // The stored results describe the run before shrinking, so `shown` is undefined if `run` is the smaller one.
-  const asRecorded = noteEvidence(given, { symptoms, shown: run.results?.shown });
-  if (!isSimulator(run.runtime ?? defaultReplayRuntime(run, testbed) ?? '')) return asRecorded;
+  const asRecorded = withEvidence(given, { symptoms, shown: run.results?.shown });
+  const runtime = run.runtime ?? defaultReplayRuntime(run, testbed);
+  if (runtime === undefined || !isSimulator(runtime)) return asRecorded;
   await prepareSimulator(testbed, run.scenario.variant, watch);
   return await withEvaluator(poolEvaluator(testbed.modules), undefined, async (evaluator) => {
     const outcome = await evaluator.evaluate(run.scenario, expectFailure(run, testbed));
@@ -204,16 +211,16 @@ async function shrinkIfSimulated(
       ? failsAlike(outcome, { failure, symptoms })
       : outcome.failure?.summary === failure.summary;
     if (!isSame) return asRecorded;
-    if (!needsMoreShrinking(run, budget !== undefined)) return noteEvidence(withoutVersions(given), outcome);
+    if (!needsMoreShrinking(run, budget !== undefined)) return withEvidence(withoutVersions(given), outcome);
     // A smaller run has other events. If the repro named an event for the debugger, one is searched again in any case.
     const context = { testbed, evaluator, watch, isThorough: run.certain !== undefined };
     const shrunk = await shrinkRepeated(run, { failure, ...outcome }, budget, context);
-    return noteEvidence(shrunk.repro, shrunk.outcome);
+    return withEvidence(shrunk.repro, shrunk.outcome);
   });
 }
 
-/** Notes which failure the regression guards against, and which of its faults and operations took effect. */
-function noteEvidence(
+/** Adds `kept`: which failure the regression guards against, and which of its faults and operations took effect. */
+function withEvidence(
   repro: ReproDraft,
   { symptoms, shown }: { readonly symptoms?: Symptoms | undefined; readonly shown?: Shown | undefined },
 ): ReproDraft {

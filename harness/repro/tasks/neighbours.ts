@@ -126,15 +126,11 @@ function varySettings(settings: SimSettings, random: Random): SimSettings {
 /** Stretches and postpones all times, and postpones and prolongs the faults. Each change is left out by chance. */
 function retime(scenario: Scenario, random: Random): Scenario {
   const { slightStretch, largestStretch } = RETIMING;
-  const stretchMax = Math.max(
-    largestStretch.min,
-    Math.min(largestStretch.max, LOAD.durationMs / scenario.timeLimitMs),
-  );
-  const stretch = random.pick([
-    1,
-    random.between(...slightStretch),
-    logBetween(random, { low: 1, high: stretchMax }),
-  ]);
+  const stretchToLoadDuration = LOAD.durationMs / scenario.timeLimitMs;
+  const stretchMax = Math.max(largestStretch.min, Math.min(largestStretch.max, stretchToLoadDuration));
+  const slight = random.between(...slightStretch);
+  const large = logBetween(random, { low: 1, high: stretchMax });
+  const stretch = random.pick([1, slight, large]);
   const shiftMs = random.pick([0, logBetween(random, RETIMING.shiftMs)]);
   const moved = mapTimes(scenario, (ms) => shiftMs + ms * stretch);
   // Stretching does not separate a fault from an operation that begins at the same time.

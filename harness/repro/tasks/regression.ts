@@ -60,11 +60,8 @@ export function listRegressionRequirements(regression: Regression): Requirement[
   const actions = [...planned].filter((requirement) => metByFailingRun?.includes(requirement) ?? true);
   // A variable with another value becomes a requirement that no run meets, so the regression cannot pass then.
   const changed = describeVariables(findChangedVariables(scenario.environment) ?? {});
-  return [
-    ...changed.map((variable) => `variable ${variable}`),
-    ...listCheckRequirements(failure),
-    ...actions,
-  ];
+  const variables = changed.map((variable) => `variable ${variable}`);
+  return [...variables, ...listCheckRequirements(failure), ...actions];
 }
 
 /** One requirement for each planned fault, except for the fault types that are known not to have occurred. */
@@ -106,17 +103,24 @@ interface RegressionRuns {
   readonly createScenario: (seed: string) => Scenario;
 }
 
+function chooseOutdatedEffort(setup: Regression['setup'], options: RunOptions): number {
+  const { isSimulated = true, isThorough = false, target } = options;
+  const isInGuest = setup !== undefined;
+  if (!isSimulated || isInGuest) return OUTDATED_EFFORT.costly;
+  if (target !== undefined && findKind(target).hasCostlyRuns === true) return OUTDATED_EFFORT.costly;
+  return isThorough ? OUTDATED_EFFORT.thorough : OUTDATED_EFFORT.usual;
+}
+
+/** The replays come first, with the scenario's seed. Neighbour n has the seed `<seed>-<n>`, which identifies it. */
 export function planRegressionRuns(
   { scenario, fails, setup, isOutdated = false }: Regression,
-  { isSimulated = true, isThorough = false, target }: RunOptions,
+  options: RunOptions,
 ): RegressionRuns {
+  const { isSimulated = true } = options;
   const replays = isSimulated ? 1 : countRepeats(fails, REAL_RUNS.replays);
   const simulatedNeighbours = setup === undefined ? countNeighbours(scenario) : GUEST_NEIGHBOURS;
   const neighbours = isSimulated ? simulatedNeighbours : REAL_RUNS.neighbours;
-  const isCostly =
-    !isSimulated || setup !== undefined || (target !== undefined && findKind(target).hasCostlyRuns === true);
-  const cheapEffort = isThorough ? OUTDATED_EFFORT.thorough : OUTDATED_EFFORT.usual;
-  const effort = isCostly ? OUTDATED_EFFORT.costly : cheapEffort;
+  const effort = chooseOutdatedEffort(setup, options);
   // The usual neighbours would slow down the load that a recipe needs.
   const isRecipe = !isSimulated && scenario.operations === undefined;
   return {
@@ -124,7 +128,8 @@ export function planRegressionRuns(
     seedAt: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
     createScenario(seed) {
       if (seed === scenario.seed) return scenario;
-      return isRecipe ? { ...scenario, seed } : makeNeighbour(scenario, Number(seed.split('-').at(-1)));
+      const neighbourNumber = Number(seed.split('-').at(-1));
+      return isRecipe ? { ...scenario, seed } : makeNeighbour(scenario, neighbourNumber);
     },
   };
 }

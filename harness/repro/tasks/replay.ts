@@ -47,35 +47,41 @@ export async function replaySimulated(replay: Replay, trace: boolean): Promise<S
   const { scenario } = stored;
   const command = formatCommand('replay', stored.path, { scenario }) + flag;
   const first = await replayOnce(scenario, replay, { trace, command, ...stored.madeBy });
-  const { history, results } = first.record;
+  const { history } = first.record;
   const isUninterrupted = !watch.signal.aborted;
   const comparison =
     isUninterrupted && stored.history !== undefined ? compareHistories(stored, history) : undefined;
 
-  const verdicts = [results.valid];
-  const otherFailedChecks: string[][] = [];
-  const firstHistory = { history: history.map(formatLine).join(''), complete: true };
-  let same = true;
-  if (times > 1) watch.observer.phase(`repeating the simulation ${times - 1} times`, 'routine');
-  while (verdicts.length < times && !watch.signal.aborted) {
-    const rerun = await simulateAgain(scenario, first.record, replay);
-    if (rerun === undefined) break;
-    verdicts.push(rerun.valid);
-    otherFailedChecks.push(failedChecks(rerun.checks));
-    same &&= compareHistories(firstHistory, rerun.history).same;
-  }
+  const { verdicts, otherFailedChecks, same } = await repeatInMemory(first, replay);
   const failed = verdicts.filter((valid) => valid === false).length;
   const repeated = isUninterrupted && times > 1 ? { runs: verdicts.length, failed, same } : undefined;
 
   // If the history differs, the code has changed, and the stored diagnosis no longer applies.
   const diagnosis = comparison?.same === true ? stored.results?.diagnosis : undefined;
   if (diagnosis !== undefined) copyShrunkRun(stored.path, first.directory);
-  return {
-    ...(await reportReruns(first, stored, otherFailedChecks, diagnosis)),
-    verdicts,
-    comparison,
-    repeated,
-  };
+  const reported = await reportReruns(first, stored, otherFailedChecks, diagnosis);
+  return { ...reported, verdicts, comparison, repeated };
+}
+
+/** Makes the runs after the first. `verdicts` includes the first run, and `same` says whether all had its history. */
+async function repeatInMemory(
+  { record }: WrittenRun,
+  replay: Replay,
+): Promise<{ verdicts: Validity[]; otherFailedChecks: string[][]; same: boolean }> {
+  const { stored, times, watch } = replay;
+  const verdicts = [record.results.valid];
+  const otherFailedChecks: string[][] = [];
+  const firstHistory = { history: record.history.map(formatLine).join(''), complete: true };
+  let same = true;
+  if (times > 1) watch.observer.phase(`repeating the simulation ${times - 1} times`, 'routine');
+  while (verdicts.length < times && !watch.signal.aborted) {
+    const rerun = await simulateAgain(stored.scenario, record, replay);
+    if (rerun === undefined) break;
+    verdicts.push(rerun.valid);
+    otherFailedChecks.push(failedChecks(rerun.checks));
+    same &&= compareHistories(firstHistory, rerun.history).same;
+  }
+  return { verdicts, otherFailedChecks, same };
 }
 
 /** Repeats the operations and faults on real clusters, until all runs are made or the harness fails. */
@@ -94,14 +100,10 @@ export async function replayOnClusters(
       const driver = findRunKind(scenario).createDriver();
       const run = await replayOnce(scenario, replay, { runtime, command, driver });
       if (watch.signal.aborted) break;
-      const { results } = run.record;
-      const failure = findDecidingCheck(results, false, stored.failure?.kind);
-      runs.push({
-        directory: run.directory,
-        valid: results.valid,
-        failure,
-        failed: failedChecks(results.checks),
-      });
+      const { directory, record } = run;
+      const { valid, checks } = record.results;
+      const failure = findDecidingCheck(record.results, false, stored.failure?.kind);
+      runs.push({ directory, valid, failure, failed: failedChecks(checks) });
       onRun(run, runs.length);
     }
   } catch (thrown) {

@@ -83,8 +83,9 @@ export async function shrinkStored(
   if (testbed.changedVariables) watch.observer.phase(explainOtherEnvironment(testbed.changedVariables));
   const storedDirectory = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
   const directory = options.out === undefined ? storedDirectory : prepareOutDirectory(options.out);
-  const runtime = options.runtime ?? defaultReplayRuntime(stored, testbed) ?? '';
-  const isSimulated = isSimulator(runtime) && listRuntimeNames(testbed.target).includes(runtime);
+  const runtime = options.runtime ?? defaultReplayRuntime(stored, testbed);
+  const isSimulated =
+    runtime !== undefined && isSimulator(runtime) && listRuntimeNames(testbed.target).includes(runtime);
   if (!isSimulated && options.jobs !== undefined && jobs > 1)
     throw new UsageError(
       '--jobs works only in the simulator, since real clusters run one at a time; leave it out',
@@ -98,13 +99,16 @@ export async function shrinkStored(
     return isDoubtfulPass ? unknownBecause(`${result.message} But ${OUTDATED_REPRO}.`) : result;
   }
   const file = writeRepro(directory, result.repro);
-  if (isInRun) {
-    const record = await loadRun(directory);
-    const isAsBefore = isDeepStrictEqual(result.repro.scenario, stored.smaller?.scenario);
-    const diagnosis = result.diagnosis ?? (isAsBefore ? record.results.diagnosis : undefined);
-    await updateReports({ directory, record }, diagnosis);
-  }
+  if (isInRun) await addToReports(directory, result, stored);
   return { ...result, file };
+}
+
+async function addToReports(directory: string, shrunk: ShrunkFailure, stored: StoredRun): Promise<void> {
+  const record = await loadRun(directory);
+  // The diagnosis of an earlier shrinking still applies if this one has led to the same scenario.
+  const isAsBefore = isDeepStrictEqual(shrunk.repro.scenario, stored.smaller?.scenario);
+  const diagnosis = shrunk.diagnosis ?? (isAsBefore ? record.results.diagnosis : undefined);
+  await updateReports({ directory, record }, diagnosis);
 }
 
 /** Undefined if the failure needs the real clusters on which it was found. */
@@ -116,17 +120,14 @@ async function shrinkInSimulator(
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
   const { testbed, watch } = context;
   const simulator = await prepareSimulator(testbed, stored.scenario.variant, watch);
-  const { changes, found } = await searchIfInexact(stored, {
-    testbed,
-    runtime: simulator,
-    store: directory,
-    watch,
-  });
+  const search = { testbed, runtime: simulator, store: directory, watch };
+  // If the run cannot be repeated exactly, similar runs are searched for its failure.
+  const { changes, found } = await searchIfInexact(stored, search);
   if (changes !== undefined && found !== undefined && found.failing === undefined) {
     const message = `Nothing to shrink. The run is ${describeInexact(changes, found).join(' ')}`;
     return found.notFixed === undefined ? { valid: true, message } : unknownBecause(message);
   }
-  // `changes` is undefined unless the run has a setup, as a run in a guest does.
+  // `changes` lists what has changed in the run's setup. Only a run in a guest has one, and others have no list.
   const hasSameSetup = changes?.length === 0 && !testbed.changedVariables;
   const run = found?.failing ?? (hasSameSetup ? findSmallest(stored) : stored);
   return repeatAndShrink(run, { ...context, simulator, jobs, hasSameSetup });
@@ -149,11 +150,11 @@ async function repeatRun(
 ): Promise<TryOutcome> {
   const { testbed, simulator, hasSameSetup, watch } = context;
   const { scenario, path, results, failure } = stored;
-  if (hasSameSetup && results !== undefined && failure !== undefined && !isFatal(failure.kind))
-    return readOutcome(
-      { directory: path, record: await loadRun(path) },
-      findKind(testbed.target, simulator).name,
-    );
+  const hasRecordedFailure = results !== undefined && failure !== undefined && !isFatal(failure.kind);
+  if (hasSameSetup && hasRecordedFailure) {
+    const record = await loadRun(path);
+    return readOutcome({ directory: path, record }, findKind(testbed.target, simulator).name);
+  }
   watch.observer.phase('repeating the original run', 'routine');
   const evidence = simulator.isOpaque ? failure?.kind : undefined;
   return evaluator.evaluate(scenario, { ...expectFailure(stored, testbed), evidence });
@@ -222,11 +223,10 @@ async function shrinkOnClusters(
     variant: scenario.variant,
   });
   assertRuntimeSupports(stored, testbed, runtime);
-  if (failure === undefined)
-    return {
-      valid: results?.valid ?? 'unknown',
-      message: 'The run did not fail, so there is nothing to shrink.',
-    };
+  if (failure === undefined) {
+    const message = 'The run did not fail, so there is nothing to shrink.';
+    return { valid: results?.valid ?? 'unknown', message };
+  }
   await prepareRuntime(runtime, watch.observer);
   const record = results && (await loadRun(path));
   // The plan of a run still has the load that generated its operations.

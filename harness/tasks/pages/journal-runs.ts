@@ -38,7 +38,7 @@ export function listJournalRuns({ gate, joined, runsOfFindings }: Judgement, fin
   const findings = new Map<RunLine, GateFinding[]>();
   for (const [index, lines] of runsOfFindings.entries())
     for (const line of lines) findings.getOrInsert(line, []).push(gate.findings[index]);
-  const keptDirectories = findKeptDirectories(joined.own);
+  const keptDirectories = findKeptDirectories(joined.judged);
   const find = (directory: string | undefined): ListedRun | undefined =>
     directory === undefined ? undefined : findRun(directory);
   const rows = new Map<RunLine, ListedRun>();
@@ -54,8 +54,8 @@ export function listJournalRuns({ gate, joined, runsOfFindings }: Judgement, fin
     rows.set(run, {
       ...describeRun({ header, run }, runFindings, stored),
       ...(linked && pickLocation(linked)),
-      suite: joined.own[0].header.id,
-      command: needsCommand ? formatRepeat({ header, run }, joined.own[0].store, repro) : undefined,
+      suite: joined.judged[0].header.id,
+      command: needsCommand ? formatRepeat({ header, run }, joined.judged[0].store, repro) : undefined,
     });
   }
   return {

@@ -207,7 +207,8 @@ function matchJournals(
 
 function judgeSuiteFiles({ store, journals, shard, verdict }: SuiteFiles): Judgement {
   const joined = joinAttempts(journals, { shard });
-  const problems = verdict?.problems ?? (joined.whole.length === 0 ? [UNFINISHED] : joined.problems);
+  const problems =
+    verdict?.problems ?? (joined.completeAttempts.length === 0 ? [UNFINISHED] : joined.problems);
   const judgement = judgeJournals({ ...joined, problems }, store, { shard });
   const { valid, headline, notes } = verdict ?? judgement.gate;
   return { ...judgement, gate: { ...judgement.gate, valid, headline, notes } };

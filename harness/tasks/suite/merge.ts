@@ -32,12 +32,12 @@ export function mergeShards(directories: readonly string[], options: MergeOption
   const progress = createProgressPrinter();
   const { journals, unreadable } = readJournals(directories, progress);
   const expected = { plan: options.plan, commit: findExpectedCommit(options, journals) };
-  const { own, foreign } = joinAttempts(journals, expected);
-  const inMergedStore = own.map((journal, index) => {
-    progress(`copying the runs of shard ${index + 1} of ${own.length}`);
+  const { judged, otherSuites } = joinAttempts(journals, expected);
+  const inMergedStore = judged.map((journal, index) => {
+    progress(`copying the runs of shard ${index + 1} of ${judged.length}`);
     return realpathSync(journal.store) === store ? journal : copyInto(store, journal);
   });
-  const joined = joinAttempts([...inMergedStore, ...foreign.flat()], expected);
+  const joined = joinAttempts([...inMergedStore, ...otherSuites.flat()], expected);
   const absent = directories
     .filter((path) => !existsSync(path))
     .map((path) => `There is no directory ${path}.`);

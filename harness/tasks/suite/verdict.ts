@@ -54,7 +54,7 @@ export async function writeVerdict(
   const progress = createProgressPrinter();
   const judgement = judgeJournals(joined, store, expected);
   const judged = await catalogue.describeGateFindings(judgement.gate, progress);
-  const header = joined.own.at(-1)?.header;
+  const header = joined.judged.at(-1)?.header;
   const runs = joined.runs.map(({ run }) => run);
   const files = header === undefined ? [] : coverageOf(header, runs);
   const coverage = files.length === 0 ? undefined : writeCoverage(files, join(store, LCOV));
@@ -65,7 +65,7 @@ export async function writeVerdict(
       ? []
       : [`Code coverage: the runs reached ${sharesWords(coverage)}${coveragePaths}.`];
   const gate = hideInTexts({ ...judged, notes: [...coverageNotes, ...judged.notes] });
-  const journals = joined.own.map((journal) => journal.header.id);
+  const journals = joined.judged.map((journal) => journal.header.id);
   const data = { madeBy: SIGNATURE, ...gate, coverage, journals, shard: expected.shard };
   try {
     writeRunJson(store, FILES.gate, data);
@@ -80,8 +80,8 @@ export async function writeVerdict(
 }
 
 /** The mean time of a run; for a variant, the time until it was caught. */
-function measureDurations({ entries }: Gate, { own }: Joined): Record<string, number> {
-  const kinds = new Map(own.at(0)?.header.entries.map(({ name, kind }) => [name, kind]));
+function measureDurations({ entries }: Gate, { judged }: Joined): Record<string, number> {
+  const kinds = new Map(judged.at(0)?.header.entries.map(({ name, kind }) => [name, kind]));
   const measured = entries.flatMap(({ name, ms, runs: { passed, failed, unknown } }) => {
     if (passed + failed === 0) return [];
     const durationMs = kinds.get(name) === 'caught' ? ms : ms / (passed + failed + unknown);
