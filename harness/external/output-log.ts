@@ -33,8 +33,14 @@ const LINE_LENGTH_MAX = 10_000;
 const ENTRIES_KEPT = 1000;
 const EVENT = /@splitbrain (ran|holding|uncaught|startup) (.*)$/;
 
+/**
+ * Whether an error fails the run now. It is only a warning while the node starts, or if the node is supervised.
+ * `isServing` is true for an error that the program can only report after its start.
+ */
+type CountsErrors = (error?: { readonly isServing: boolean }) => boolean;
+
 export class OutputLog {
-  /** All of them if there is no file, and otherwise the latest. */
+  /** All entries if the log has no file, and otherwise only the latest. */
   readonly entries: LogEntry[] = [];
   /** The latest exit that the harness did not cause. */
   lastExit: Exit | undefined;
@@ -45,7 +51,7 @@ export class OutputLog {
   /** Empty for a simulation in memory. */
   readonly #file: string;
   readonly #report: ((event: BackgroundEvent) => void) | undefined;
-  readonly #countsErrors: (isServing?: boolean) => boolean;
+  readonly #countsErrors: CountsErrors;
   /** The first and last lines of all output. */
   #excerpt: readonly string[] = [];
   /** The last lines of the current incarnation. */
@@ -60,14 +66,12 @@ export class OutputLog {
 
   /**
    * @param run the run's directory; empty for a simulation in memory
-   * @param countsErrors whether errors fail the run now. Otherwise they are warnings: a start that fails is no verdict
-   *   on the system, and neither is the exit of a supervised node. `isServing`: the error shows that the start is over.
    * @param report gets the node's events. Without it, they are ordinary output.
    */
   constructor(
     run: string,
     node: NodeId,
-    countsErrors: (isServing?: boolean) => boolean = () => true,
+    countsErrors: CountsErrors = () => true,
     report?: (event: BackgroundEvent) => void,
   ) {
     this.#countsErrors = countsErrors;
@@ -178,16 +182,18 @@ export class OutputLog {
 
   /** Reports the event in this line, if it has one. Returns the rest, which is output that lacked its line break. */
   #takeEvent(line: string): string {
-    const match = this.#report === undefined ? null : EVENT.exec(line);
-    const value = match === null ? undefined : tryParseJson(match[2]);
-    if (match === null || value === undefined) return line;
-    const [, f] = match;
+    if (this.#report === undefined) return line;
+    const match = EVENT.exec(line);
+    if (match === null) return line;
+    const [, f, json] = match;
+    const value = tryParseJson(json);
+    if (value === undefined) return line;
     if (f === STARTUP) {
       const { message, stack } = isJsonObject(value) ? value : {};
       if (typeof message === 'string' && typeof stack === 'string') this.#startError = { message, stack };
-    } else if (f !== UNCAUGHT || this.#countsErrors(true)) {
+    } else if (f !== UNCAUGHT || this.#countsErrors({ isServing: true })) {
       this.#hasReportedError ||= f === UNCAUGHT;
-      this.#report?.({ f, value });
+      this.#report({ f, value });
     }
     return line.slice(0, match.index);
   }

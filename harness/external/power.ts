@@ -29,8 +29,8 @@ interface PoweredDisk {
   /** Cuts and other faults change the files one after another. */
   readonly serially: ReturnType<typeof oneAtATime>;
   trouble?: DiskTrouble;
-  /** What the probes saw at the latest cut. */
-  seen?: JsonObject;
+  /** The response to the probe `power`. */
+  lastCut?: JsonObject;
 }
 
 export class Power {
@@ -67,9 +67,8 @@ export class Power {
       this.#poweredDisks.set(node, { disk, serially: oneAtATime() });
       return disk.data;
     } catch (error) {
-      throw new UsageError(`the power fault cannot be injected, because ${whyUnmade(error)}`, {
-        cause: error,
-      });
+      const message = `the power fault cannot be injected, because ${whyUnmade(error)}`;
+      throw new UsageError(message, { cause: error });
     }
   }
 
@@ -80,7 +79,7 @@ export class Power {
     );
   }
 
-  async cut(node: NodeId, isOff?: () => void): Promise<void> {
+  async cut(node: NodeId, onPowerOff?: () => void): Promise<void> {
     const powered = this.#poweredDisks.get(node);
     if (powered === undefined)
       throw new UsageError(
@@ -95,13 +94,13 @@ export class Power {
       try {
         const isLost = await disk.cut(async () => {
           await this.#site.kill(node);
-          isOff?.();
+          onPowerOff?.();
           hadFiles = disk.hasFiles;
           // Restoring the synced state of the files needs free space.
           if (isFull) await this.#inner.break?.(node, {});
         });
         const heldSyncs = typeof hold === 'string' ? hold : (await hold.met()).count;
-        powered.seen = { isLost, hadFiles, heldSyncs };
+        powered.lastCut = { isLost, hadFiles, heldSyncs };
       } finally {
         if (typeof hold !== 'string') await hold.end();
         if (isFull) await this.#inner.break?.(node, trouble);
@@ -109,9 +108,8 @@ export class Power {
     });
   }
 
-  /** Answers the probe `power`, which is about the latest cut. */
   probe(node: NodeId): JsonObject {
-    return this.#poweredDisks.get(node)?.seen ?? {};
+    return this.#poweredDisks.get(node)?.lastCut ?? {};
   }
 
   /** Runs work that needs the node's files, after any cut that is under way. */
@@ -139,6 +137,7 @@ export class Power {
     if (powered !== undefined) powered.trouble = trouble;
   }
 
+  /** Changes the node's files, and then syncs them, so that the change survives a cut. */
   #durably<T>(node: NodeId, change: () => Promise<T>): Promise<T> {
     return this.inTurn(node, async () => {
       const result = await change();

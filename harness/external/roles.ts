@@ -39,9 +39,9 @@ export interface SystemSpec {
 export function placeRoles(system: Service | Roles, nodes: readonly NodeId[] = ['n1']): PlacedRole<Role>[] {
   if (!('roles' in system)) return [{ name: '', nodes, spec: { ...system, clients: true } }];
   const roles = Object.entries(system.roles);
-  const isAnyNamed = roles.some(([, { clients }]) => clients === true);
+  const hasClientRole = roles.some(([, { clients }]) => clients === true);
   return roles.map(([name, role], position) => {
-    const { count = 1, clients = !isAnyNamed && position === roles.length - 1 } = role;
+    const { count = 1, clients = !hasClientRole && position === roles.length - 1 } = role;
     const numbered = Array.from({ length: count }, (_, index) => `${name}-${index + 1}`);
     return { name, nodes: count === 1 ? [name] : numbered, spec: { ...role, clients } };
   });
@@ -137,11 +137,8 @@ export function mayBeContainer(
   { image, container, protocol }: Startable,
   roles: readonly Startable[],
 ): boolean {
-  return (
-    (image ?? container) !== undefined &&
-    protocol !== undefined &&
-    roles.some((role) => role.protocol === undefined)
-  );
+  const hasInstances = roles.some((role) => role.protocol === undefined);
+  return (image ?? container) !== undefined && protocol !== undefined && hasInstances;
 }
 
 export function canRunAsProcesses(roles: readonly Startable[]): boolean {
@@ -161,26 +158,32 @@ export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime
   if (!hasServices) runtime = withoutAbilities(runtime, ['statements'], NO_STATEMENTS);
   if (!hasSteps) runtime = withoutAbilities(runtime, ['steps'], NO_STEPS);
   if (application === undefined) return runtime;
-  const listNodeFaults = (isRestarted: (role: PlacedRole) => boolean): string => {
-    const targets = roles
-      .filter((role) => isRestarted(role) && !isBystander(role.spec))
-      .flatMap(({ name, nodes }) => (nodes.length > 1 ? `one-of-${name}` : nodes))
-      .join('+');
-    return `kill:${targets},terminate:${targets},pause:one`;
-  };
   const databaseFaults = application.databases.length > 0 ? ',partition:one,outage' : '';
-  const otherFaults = listNodeFaults(({ spec }) => spec.protocol === undefined) + databaseFaults;
+  const otherFaults =
+    listNodeFaults(roles.filter(({ spec }) => spec.protocol === undefined)) + databaseFaults;
   // A run must use each of these databases. Other services may be reached without a proxy, or only rarely.
   const services = roles.flatMap(({ name, spec: { protocol = 'bytes' } }) =>
     protocol === 'bytes' || protocol === 'http' ? [] : name,
   );
   const nemesis = `${hasServices ? 'statements,' : ''}${hasSteps ? 'steps,' : ''}${otherFaults}`;
+  // In a test of offline sync, the nodes that serve clients are the devices.
   const devices = listClientNodes(roles);
   const listDeviceFaults: Runtime['listDeviceFaults'] = (survives) => {
-    const nodeFaults = listNodeFaults(({ nodes }) => survives.server || devices.includes(nodes[0]));
+    const nodeFaults = listNodeFaults(
+      roles.filter(({ nodes }) => survives.server || devices.includes(nodes[0])),
+    );
     // If a device loses its data at a restart, leave out `offline:restart`. That fault would excuse the loss of every
     // offline edit, and leave nothing to check.
     return `offline${survives.device ? '' : ':silent+reset+refused'},statements,${nodeFaults},partition:one`;
   };
   return { ...runtime, services, nemesis, listDeviceFaults };
+}
+
+/** A value for `--nemesis` that restarts one node of each of these roles, and pauses any node. */
+function listNodeFaults(restartedRoles: readonly PlacedRole[]): string {
+  const targets = restartedRoles
+    .filter(({ spec }) => !isBystander(spec))
+    .flatMap(({ name, nodes }) => (nodes.length > 1 ? `one-of-${name}` : nodes))
+    .join('+');
+  return `kill:${targets},terminate:${targets},pause:one`;
 }

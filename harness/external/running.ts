@@ -139,10 +139,8 @@ export class RunningNodes implements Deployment {
     const { logs } = this.#system;
     if (logs === undefined) return;
     const { log, access } = this.#site;
-    const fetch = (node: NodeId): Promise<string> =>
-      callTarget(`logs of ${node}`, () => logs(access(node, USER_FUNCTION_MS)));
     const copy = async (node: NodeId): Promise<void> => {
-      const text = await fetch(node);
+      const text = await callTarget(`logs of ${node}`, () => logs(access(node, USER_FUNCTION_MS)));
       log(node).output(text, Date.now(), this.#startedAt);
     };
     await settleAll(this.#nodes.map(copy));

@@ -24,6 +24,15 @@ function isServer(system: Service | Roles): boolean {
   return splitApplication(roles) === undefined && roles.every(({ spec }) => spec.locate === undefined);
 }
 
+function assertNoTestcontainer(system: Service | Roles, asked: 'docker' | 'sim'): void {
+  const name = placeRoles(system).find(({ spec }) => spec.container !== undefined)?.name;
+  if (name === undefined) return;
+  throw new UsageError(
+    `--runtime ${asked}: uses.${name}: testcontainer(…) works only beside instances that are local processes; ` +
+      `use --runtime process, or ${asked === 'sim' ? 'replace it by postgres() or redis()' : REPLACE_TESTCONTAINER}`,
+  );
+}
+
 /** @param asked the runtime that the user has named, if any */
 function listServiceMakers(
   system: Service | Roles,
@@ -31,19 +40,15 @@ function listServiceMakers(
   machine?: Machine,
 ): Partial<Record<string, Maker>> {
   const roles = placeRoles(system).map(({ spec }) => spec);
-  const name = placeRoles(system).find(({ spec }) => spec.container !== undefined)?.name;
-  if (name !== undefined && (asked === 'docker' || asked === 'sim'))
-    throw new UsageError(
-      `--runtime ${asked}: uses.${name}: testcontainer(…) works only beside instances that are local processes; ` +
-        `use --runtime process, or ${asked === 'sim' ? 'replace it by postgres() or redis()' : REPLACE_TESTCONTAINER}`,
-    );
+  if (asked === 'docker' || asked === 'sim') assertNoTestcontainer(system, asked);
   const makePods: ServiceMaker = async (given, target) => {
     const { serviceInPods } = await import('./pods/service.ts');
     return serviceInPods(withInstancePrograms(given, target, 'docker', machine?.platform), findBase(target));
   };
   const inPods: Maker = (target) => withMigration(system, target, 'docker', makePods);
-  // The `command` of instances that have an image may be meant for that image, so Docker then takes all nodes.
-  const mayMix =
+  // A service that this machine lacks may run in a container beside local instances. But if every role has an image,
+  // the instances' `command` may exist only in that image, so by default Docker runs all nodes.
+  const mayUseContainers =
     asked !== undefined || roles.some(({ image, start }) => image === undefined || start !== undefined);
   const makeProcesses: ServiceMaker = async (given, target) => {
     const { serviceAsProcesses } = await import('./processes/runtime.ts');
@@ -51,7 +56,7 @@ function listServiceMakers(
     try {
       return serviceAsProcesses(programs, findBase(target));
     } catch (error) {
-      if (!mayMix) throw error;
+      if (!mayUseContainers) throw error;
       // Only now does Docker matter. A connection to its socket can start its daemon.
       return serviceAsProcesses(programs, findBase(target), machine ?? (await inspectMachine()));
     }

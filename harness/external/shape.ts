@@ -23,7 +23,8 @@ const TEXT = z.string().min(1);
 const LIST = z.array(z.string());
 const TEXTS = z.record(z.string(), z.string());
 const POSITIVE_INTEGER = z.int().positive();
-const PORT_NUMBERS = z.record(z.string(), POSITIVE_INTEGER.max(65_535));
+const PORT = POSITIVE_INTEGER.max(65_535);
+const PORT_NUMBERS = z.record(z.string(), PORT);
 const PEM = z.union([z.string(), z.instanceof(Uint8Array)], 'expected the content of a PEM file');
 
 const PROTOCOL = z
@@ -197,11 +198,7 @@ const KUBERNETES = only({
     .string(SELECTOR_ERROR)
     .regex(/\w/, `${SELECTOR_ERROR}; an empty selector would inject faults into every pod`),
   ports: z
-    .record(
-      z.string(),
-      POSITIVE_INTEGER.max(65_535),
-      'expected port numbers by name, such as { client: 2379 }',
-    )
+    .record(z.string(), PORT, 'expected port numbers by name, such as { client: 2379 }')
     .refine(hasEntries, 'expected at least the port for clients'),
   partitionImage: TEXT.optional(),
   ...PROTOCOL,

@@ -24,13 +24,13 @@ import { findVisit, outsideVisit } from './visit.ts';
 
 type Writer = { readonly write: (this: Socket, ...parameters: unknown[]) => boolean };
 
-const steps = new AsyncLocalStorage<Step>();
+const calls = new AsyncLocalStorage<ClientCall>();
 /** By the client or visit that has opened the sockets. A driver reconnects in the context in which it has connected. */
 const detectors = new WeakMap<object, RetryDetector>();
 
 subscribe('net.client.socket', (message) => {
   const { socket } = message as { socket: Socket };
-  const opener = steps.getStore()?.client;
+  const opener = calls.getStore()?.client;
   const origin = opener ?? findVisit();
   // An operation may use a socket that `setup` or the target's module has opened, but none of a simulated program.
   if (origin === undefined && currentHost() !== undefined) return;
@@ -52,18 +52,20 @@ function watchSocket(
   socket.once('lookup', (_error, _address, _family, host) => (name = host));
   socket.on('connectionAttempt', (address, port) => {
     traffic.dial(address, name, port);
-    opener?.noteDialled([address, name ?? address], port);
+    for (const host of [address, name ?? address]) opener?.watch.dialled.add(`${host}:${port}`);
   });
+  // Set once the socket is pooled.
   let pool: ClientWatch | undefined;
   function noteWrite(chunk: string | Uint8Array): void {
-    const context = steps.getStore();
+    const context = calls.getStore();
     const isInFunction = context?.isRunning === true;
-    const sender = isInFunction ? context : (context?.client ?? opener)?.step;
+    // A write outside a running function, as from a driver's queue, counts for the latest call of the client.
+    const sender = isInFunction ? context : (context?.client ?? opener)?.latestCall;
     // Node's HTTP clients never retry by themselves, in whichever context they write.
     if (sender !== undefined) retries?.noteWrite(socket, chunk, sender, isInFunction || traffic.carriesHttp);
     if (traffic.carriesHttp) return;
     traffic.write(Buffer.byteLength(chunk));
-    for (const step of [sender, opener?.step]) if (step !== undefined) step.requests++;
+    for (const call of [sender, opener?.latestCall]) if (call !== undefined) call.requests++;
     if (sender !== undefined && sender.client !== opener) pool = sender.client.watch;
     if (pool === undefined) return;
     pool.pooledWrites++;
@@ -89,11 +91,12 @@ function watchSocket(
 
 /** Counts a request of the calling operation. Returns a function to call if the request has certainly not left. */
 export function countRequest(): () => void {
-  const context = steps.getStore();
-  const step = (context?.isRunning === true ? context : context?.client.step) ?? { requests: 0 };
-  step.requests++;
+  const context = calls.getStore();
+  const call = context?.isRunning === true ? context : context?.client.latestCall;
+  if (call === undefined) return () => undefined;
+  call.requests++;
   return () => {
-    step.requests--;
+    call.requests--;
   };
 }
 
@@ -105,14 +108,14 @@ export async function sending<T extends { readonly isSent: boolean }>(request: (
 }
 
 /** The sockets of the HTTP helpers are shared by all clients, so their writes count for none. */
-export const unwatched = <T>(open: () => T): T => steps.exit(() => outsideVisit(open));
+export const unwatched = <T>(open: () => T): T => calls.exit(() => outsideVisit(open));
 
 /** Aborts when the connection of the calling client closes. */
-export const findClientSignal = (): AbortSignal | undefined => steps.getStore()?.client.closed.signal;
+export const findClientSignal = (): AbortSignal | undefined => calls.getStore()?.client.closed.signal;
 
 /** Creates the error of a failed request. Of a client's errors, which are frequent, only the message is used. */
 export function createRequestError(create: () => Error): Error {
-  return steps.getStore() === undefined ? create() : withoutStack(create);
+  return calls.getStore() === undefined ? create() : withoutStack(create);
 }
 
 /** What the clients of one cluster were seen to do. */
@@ -131,7 +134,7 @@ export class ClientWatch {
 
   constructor(uncaught: (error: unknown) => void) {
     this.uncaught = uncaught;
-    captureUncaught((error) => steps.getStore()?.client.takeUncaught(error) ?? false);
+    captureUncaught((error) => calls.getStore()?.client.takeUncaught(error) ?? false);
   }
 
   /** Warnings for a run's reports. */
@@ -150,7 +153,7 @@ export class ClientWatch {
 }
 
 /** One operation of a client, or its `connect`. */
-interface Step extends Sender {
+interface ClientCall extends Sender {
   readonly name: string;
   readonly client: WatchedSockets;
   /** Requests and writes that may have reached a node. */
@@ -161,8 +164,7 @@ interface Step extends Sender {
 }
 
 export class WatchedSockets implements ClientSockets {
-  /** The latest one. */
-  step: Step | undefined;
+  latestCall: ClientCall | undefined;
   readonly closed = new AbortController();
   readonly watch: ClientWatch;
   readonly #open = new Map<Socket, SocketTraffic>();
@@ -174,7 +176,7 @@ export class WatchedSockets implements ClientSockets {
   async during<T>(name: string, work: () => Promise<T>, onDriverRetry?: () => void): Promise<T> {
     const { watch } = this;
     for (const traffic of this.#open.values()) traffic.markStart();
-    const step: Step = {
+    const call: ClientCall = {
       name,
       client: this,
       requests: 0,
@@ -186,15 +188,15 @@ export class WatchedSockets implements ClientSockets {
         if (isByDriver) onDriverRetry?.();
       },
     };
-    this.step = step;
+    this.latestCall = call;
     if (name === 'connect') watch.connecting.add(this);
     try {
-      const result = await steps.run(step, work);
-      step.hasSucceeded = true;
+      const result = await calls.run(call, work);
+      call.hasSucceeded = true;
       watch.hasSucceeded ||= name !== 'connect';
       return result;
     } finally {
-      step.isRunning = false;
+      call.isRunning = false;
       watch.connecting.delete(this);
     }
   }
@@ -208,13 +210,13 @@ export class WatchedSockets implements ClientSockets {
     return [...this.#open.keys()].some(({ localPort }) => localPort === port);
   }
 
-  hasSent(beyond = 0): boolean {
-    const { step, watch } = this;
-    if (step === undefined) return false;
-    const mayBeInPool = watch.poolUsers.has(step.name) && watch.pooledWrites > step.pooledWritesBefore;
+  hasSent(harmlessRequests = 0): boolean {
+    const { latestCall: call, watch } = this;
+    if (call === undefined) return false;
+    const mayBeInPool = watch.poolUsers.has(call.name) && watch.pooledWrites > call.pooledWritesBefore;
     // The counters also show what bypasses `write`, as when a driver adds TLS to an open socket.
     const hasWritten = [...this.#open.values()].some((traffic) => traffic.hasWrittenSinceStart);
-    return step.requests > beyond || hasWritten || mayBeInPool;
+    return call.requests > harmlessRequests || hasWritten || mayBeInPool;
   }
 
   listTraffic(): CountedTraffic[] {
@@ -225,12 +227,8 @@ export class WatchedSockets implements ClientSockets {
     this.#open.set(socket, traffic);
     socket.once('close', () => {
       this.#open.delete(socket);
-      if (traffic.hasWrittenSinceStart && this.step !== undefined) this.step.requests++;
+      if (traffic.hasWrittenSinceStart && this.latestCall !== undefined) this.latestCall.requests++;
     });
-  }
-
-  noteDialled(hosts: readonly string[], port: number): void {
-    for (const host of hosts) this.watch.dialled.add(`${host}:${port}`);
   }
 
   destroy(): void {

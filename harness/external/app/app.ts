@@ -8,11 +8,11 @@ import type { Image, Place, Placement, Role, System } from '../system.ts';
 import { CONTROL_PORT, INSTANCE_PORT } from './instance-protocol.ts';
 import { type InstancePlace, type Wires, describePlace, withServices } from './place.ts';
 
-const ROLE = 'app';
+const INSTANCE_ROLE = 'app';
 export const MIGRATION = 'migrate';
 const DEFAULT_INSTANCES = 2;
 /** A service cannot have one of these names, because `start` or `env` gets something else by it. */
-const RESERVED_NAMES = [ROLE, 'id', 'host', 'port', 'ran', 'step'];
+const RESERVED_NAMES = [INSTANCE_ROLE, 'id', 'host', 'port', 'ran', 'step'];
 // prettier-ignore
 const OPTIONS: readonly (keyof App)[] = [
   'uses', 'instances', 'start', 'command', 'image', 'args', 'env', 'files', 'migrate', 'workers', 'supervised', 'ready',
@@ -178,7 +178,7 @@ function describeRoles(options: App): System<typeof INSTANCE_PORT> {
     return [name, role] as const;
   });
   const migration = migrate && { [MIGRATION]: describeMigration(migrate, shared, wires) };
-  const roles = { ...Object.fromEntries(services), ...migration, [ROLE]: instanceRole };
+  const roles = { ...Object.fromEntries(services), ...migration, [INSTANCE_ROLE]: instanceRole };
   return { kind: 'roles', roles: { ...roles, ...Object.fromEntries(background) } };
 }
 
@@ -189,6 +189,7 @@ function describeProgram({ args, env, ...program }: AppProgram, shared: Shared, 
   const { args: _args, env: sharedEnv, files, ...rest } = shared;
   const resolve = <T>(given: PerInstance<T, string>, node: Placement): T =>
     given instanceof Function ? given(withServices(describePlace(node), wires)) : given;
+  // The instances' own `env` is the shared one, and its function must not be called twice.
   const resolveEnv = (node: Placement): Variables =>
     env === undefined || env === sharedEnv
       ? resolve(sharedEnv ?? {}, node)
@@ -242,6 +243,7 @@ function toRole(name: string, system: System | undefined): Role {
 function assertOptions(options: Partial<App>): void {
   assertKnown('app', options, OPTIONS);
   const { uses = {}, start, command, image, args, migrate, workers = {} } = options;
+  // Only a service has a `kind`, so this also catches `uses: postgres()`.
   if (Object(uses) !== uses || Array.isArray(uses) || typeof Reflect.get(uses, 'kind') === 'string')
     throw new UsageError('app: uses: expected the databases by name, such as { db: postgres() }');
   const mayBeForTests = args === undefined && Object.keys(uses).length > 0;
@@ -259,7 +261,7 @@ function assertOptions(options: Partial<App>): void {
         `app: ${field}: expected a program, such as { command: 'node', args: ['job.js'] }`,
       );
   };
-  const taken = [ROLE, ...(migrate === undefined ? [] : [MIGRATION])];
+  const taken = [INSTANCE_ROLE, ...(migrate === undefined ? [] : [MIGRATION])];
   for (const [name, worker] of Object.entries(workers)) {
     if ([...taken, ...Object.keys(uses)].includes(name))
       throw new UsageError(`app: workers.${name}: this name is taken; choose another one`);

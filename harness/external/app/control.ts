@@ -38,8 +38,8 @@ export interface ControlOptions extends Pick<Application, 'instances' | 'databas
   /** Where the harness reaches the database. */
   readonly locate: (database: NodeId) => Pick<DatabaseAddress, 'wire' | 'address'>;
   readonly access: (node: NodeId, timeoutMs: number) => Access;
-  /** The instances that splitbrain runs from a `start` function. */
-  readonly stepping: readonly NodeId[];
+  /** The instances that splitbrain runs from a `start` function. Only they can call `step()`. */
+  readonly instancesWithSteps: readonly NodeId[];
   /** The run's directory; empty for a simulation in memory. */
   readonly directory: string;
   readonly findTracer?: () => Tracer | undefined;
@@ -137,10 +137,10 @@ export class ApplicationControl implements Application {
   }
 
   async hasSteps(): Promise<boolean> {
-    const { stepping, access } = this.#options;
+    const { instancesWithSteps, access } = this.#options;
     const ask = (node: NodeId): Promise<InstanceInfo> =>
       access(node, ANSWER_MS).get(CONTROL_PORT, CONTROL.info);
-    this.#hasSteps ||= (await Promise.allSettled(stepping.map(ask))).some(
+    this.#hasSteps ||= (await Promise.allSettled(instancesWithSteps.map(ask))).some(
       (info) => info.status === 'fulfilled' && info.value.hasSteps,
     );
     return this.#hasSteps;
@@ -167,16 +167,16 @@ export class ApplicationControl implements Application {
     if (this.databases.includes(node)) await this.#options.proxy(node)(isUp ? 'open' : 'refuse');
   }
 
-  /** Call when all has started. Saves the statements from time to time, so that no proxy holds many. Never rejects. */
+  /** Call after the start. Saves the statements from time to time, so that no proxy holds many. Never rejects. */
   async keepSaving(stopped: AbortSignal): Promise<void> {
     void this.#atEachProxy((proxy) => proxy('forgetWrites')).catch(() => undefined);
     while (!stopped.aborted) {
-      await this.saveStatements(false).catch(() => undefined);
+      await this.saveStatements({ isLast: false }).catch(() => undefined);
       await sleep(SAVE_INTERVAL_MS, stopped);
     }
   }
 
-  async saveStatements(isLast: boolean): Promise<void> {
+  async saveStatements({ isLast }: { isLast: boolean }): Promise<void> {
     const taken = await this.#atEachProxy((proxy) => proxy('takeStatements', isLast));
     if (this.#options.directory === '' || this.#savedBytes > SAVED_BYTES_MAX) return;
     const tracer = this.#options.findTracer?.();
@@ -186,9 +186,9 @@ export class ApplicationControl implements Application {
       const { wire } = this.#options.locate(to);
       return taken[at].map((statement) => Object.assign(statement, { to }, listFactsToSave(statement, wire)));
     });
-    const text = (
-      tracer?.origins.join(statements, isLast) ?? statements.map((statement) => [statement, {}] as const)
-    )
+    const withOrigins =
+      tracer?.origins.join(statements, isLast) ?? statements.map((statement) => [statement, {}] as const);
+    const text = withOrigins
       .map(([statement, origin]) => `${JSON.stringify({ ...statement, ...origin })}\n`)
       .join('');
     this.#savedBytes += text.length;

@@ -81,6 +81,7 @@ export async function runInstance(
   // A socket that the server closes could meet a request on its way, whose outcome would then be unknown.
   server.keepAliveTimeout = 0;
   process.chdir(dirname(fileURLToPath(targetModule)));
+  // Only an instance with a `start` function has a control port. A mock or a migration runs its `main`.
   if (controlPort !== undefined) handleErrorsAndSigterm(server, process, report);
   const module = await load(targetModule);
   const target = module['default'] as LoadedTarget;
@@ -94,7 +95,7 @@ export async function runInstance(
   } as never);
   if (forwardsOperations(target, variant) && target.workloads.length > 0)
     assertOperations(operations, target);
-  // A target's `requests` may call them too.
+  // Even without workloads, the target's `requests` may call these functions.
   instance.operations = Object(operations) as InstanceOperations;
   await once(server.listen(controlPort, place.host), 'listening');
 }
@@ -118,9 +119,8 @@ function handleErrorsAndSigterm(server: Server, process: NodeJS.Process, report:
     const uncaught = describeUncaught(error);
     report(server.listening ? UNCAUGHT : STARTUP, uncaught);
     // Until the server listens, the harness shows the last lines of output, and a stack would push the message out.
-    process.stderr.write(
-      `${server.listening ? uncaught.stack : `${START_FAILED} ${describeThrown(error)}`}\n`,
-    );
+    const output = server.listening ? uncaught.stack : `${START_FAILED} ${describeThrown(error)}`;
+    process.stderr.write(`${output}\n`);
     process.exit(1);
   });
   // The first process of a container would ignore SIGTERM without a listener.
@@ -178,7 +178,7 @@ class Instance {
     const call = async (): Promise<Outcome> => {
       try {
         const given = structuredClone(value);
-        const returned = await this.operations[f]({ key, value: given, work: this.#work(key, value) });
+        const returned = await this.operations[f]({ key, value: given, work: this.#createWork(key, value) });
         // As in a client, a function may fill in the steps of its transaction instead of returning them.
         const result =
           returned === undefined && JSON.stringify(given) !== JSON.stringify(value) ? given : returned;
@@ -207,14 +207,19 @@ class Instance {
   }
 
   /** The `work` of a call: it stands for what the holder of a lock does, and reports that it holds the lock. */
-  #work(key: string, value: Json): InstanceCall['work'] {
+  #createWork(key: string, durationMs: Json): InstanceCall['work'] {
     return async (lost) => {
       const hold = `${Date.now()}.${++this.#holds}`;
-      const endMs = performance.now() + Number(value);
+      const endMs = performance.now() + Number(durationMs);
+      const describeHolding = (): Holding => ({
+        key,
+        hold,
+        atMs: this.#lastRunningMs,
+        resumedMs: this.#resumedMs,
+      });
       const reportHolding = (): void => {
         this.#noticePause();
-        const holding: Holding = { key, hold, atMs: this.#lastRunningMs, resumedMs: this.#resumedMs };
-        if (lost?.aborted !== true) this.#report(HOLDING, holding);
+        if (lost?.aborted !== true) this.#report(HOLDING, describeHolding());
       };
       const timer = setInterval(reportHolding, HOLDING_MS);
       reportHolding();
@@ -222,14 +227,7 @@ class Instance {
       await sleep(endMs - performance.now(), lost);
       clearInterval(timer);
       reportHolding();
-      if (lost?.aborted === true)
-        this.#report(HOLDING, {
-          key,
-          hold,
-          atMs: this.#lastRunningMs,
-          resumedMs: this.#resumedMs,
-          isLost: true,
-        });
+      if (lost?.aborted === true) this.#report(HOLDING, { ...describeHolding(), isLost: true });
     };
   }
 

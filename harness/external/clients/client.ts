@@ -90,7 +90,7 @@ export interface Driver<Connection = unknown, Port extends string = string> {
   readonly connections?: ConnectionLife;
 }
 
-const definitions = new WeakMap<ClientFactory, readonly [Operations, Driver]>();
+const definitions = new WeakMap<ClientFactory, { operations: Operations; driver: Driver }>();
 
 /** The parts of a run that look for bugs in the client's functions. */
 export interface ClientObservers {
@@ -104,19 +104,19 @@ export function clientOf(
   observers: ClientObservers = {},
 ): ClientFactory {
   const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context, observers);
-  definitions.set(factory, [operations, driver]);
+  definitions.set(factory, { operations, driver });
   return factory;
 }
 
 /** The functions of a client. Undefined unless `clientOf` has made it. */
 export function findFunctions(factory: ClientFactory | undefined): Operations | undefined {
-  return factory && definitions.get(factory)?.[0];
+  return factory && definitions.get(factory)?.operations;
 }
 
 /** The same client, whose functions report to `observers`. A client that `clientOf` has not made stays as it is. */
 export function withObservers(factory: ClientFactory, observers: ClientObservers): ClientFactory {
   const definition = definitions.get(factory);
-  return definition === undefined ? factory : clientOf(...definition, observers);
+  return definition === undefined ? factory : clientOf(definition.operations, definition.driver, observers);
 }
 
 class OperationsClient implements Client {
@@ -210,7 +210,6 @@ class OperationsClient implements Client {
     const onDriverRetry = (): void => {
       isRetried = true;
       // A target that keeps its connections tests the driver too, with its retries.
-
       if (log !== undefined && !this.#keepsConnections) this.#observers.exchanges?.noteDriverRetry(log, f);
     };
     try {
@@ -225,6 +224,7 @@ class OperationsClient implements Client {
       visit.isOver = true;
       throw error;
     } finally {
+      // Where no exchange was recorded, or the driver has resent one unseen, the sockets' counters show what was sent.
       if (log !== undefined && (log.exchanges.length === 0 || isRetried))
         for (const traffic of sockets.listTraffic()) addCountedTraffic(log, traffic);
     }
@@ -260,10 +260,10 @@ class OperationsClient implements Client {
         withErrorListener(await this.#call(connect, session, visit)),
       );
       // A slot that outlives its client must not keep a failure.
-      const forget = (): void => {
+      const forgetFailure = (): void => {
         if (this.#keepsConnections) slot.connection = undefined;
       };
-      slot.connection.then(() => (slot.isConnected = true), forget);
+      slot.connection.then(() => (slot.isConnected = true), forgetFailure);
     }
     try {
       return await within(session.timeoutMs, slot.connection);

@@ -19,7 +19,7 @@ import { ClientConnection, type Relayed } from './proxy-connection.ts';
 import type { AllAddresses } from '../deployment.ts';
 import type { ClientWatch } from '../sockets.ts';
 
-/** Other protocols keep state in a connection: a copy on a new one could miss its login, database or transaction. */
+/** Only HTTP is duplicated. In other protocols, a copy on a new connection could lack its login or transaction. */
 const HTTP_REQUEST = /^[A-Z]+ \S+ HTTP\/1\.[01]\r\n/;
 
 const PROXY_REMEDY =
@@ -27,6 +27,7 @@ const PROXY_REMEDY =
 
 interface NodeProxy {
   readonly nodeAddresses: AllAddresses;
+  /** The proxy's own addresses, once it listens. */
   reach?: Addresses;
   /** Cut while clients are cut off. */
   readonly gate: Gate;
@@ -36,12 +37,12 @@ interface NodeProxy {
 class ActiveFault {
   readonly over = new Bell();
   requests = 0;
-  /** Requests to which the fault does not apply, because only HTTP requests can be duplicated. */
-  ineligible = 0;
+  /** Requests that the fault could not duplicate. */
+  nonHttpRequests = 0;
   /** Requests or connections on which the fault had its effect. */
   struck = 0;
   readonly stalled = new WeakSet<ClientConnection>();
-  /** The injections that still hold a connection. */
+  /** The strikes (proxy-connection.ts) that still hold a connection. */
   readonly strikes = new Set<Promise<unknown>>();
 }
 
@@ -69,8 +70,8 @@ export class ClientProxies implements ClientTroubles {
       new ClientConnection(inbound, hostAndPort(address), {
         gate: nodeProxy.gate,
         relayed: this.#relayed,
-        stalled: (connection) => this.#countStall(node, connection),
-        asked: (connection, request) => this.#onRequest(node, connection, request),
+        onStall: (connection) => this.#countStall(node, connection),
+        onRequest: (connection, request) => this.#onRequest(node, connection, request),
       });
     nodeProxy.reach = await nodeProxy.proxy.listenAll(nodeAddresses.reach, accept);
   }
@@ -116,7 +117,7 @@ export class ClientProxies implements ClientTroubles {
     for (const [{ kind, nodes, share, delayMs }, fault] of this.#activeFaults) {
       if (kind === 'cut-off' || !nodes.includes(node) || connection.isStruck) continue;
       if (kind === 'twice' && !HTTP_REQUEST.test(request.toString('latin1'))) {
-        fault.ineligible++;
+        fault.nonHttpRequests++;
         continue;
       }
       fault.requests++;
@@ -128,7 +129,7 @@ export class ClientProxies implements ClientTroubles {
         delayMs,
         isEarly: isFirst || this.#random.chance(0.5),
         over: fault.over,
-        struck: () => fault.struck++,
+        onEffect: () => fault.struck++,
       });
       fault.strikes.add(strike);
       void strike.then(() => fault.strikes.delete(strike));
@@ -149,7 +150,7 @@ export class ClientProxies implements ClientTroubles {
   }
 
   /** Explains why the fault could not work, if the clients bypassed the proxies or used another protocol. */
-  #findObstacle({ nodes }: ClientTrouble, { requests, ineligible }: ActiveFault): string | undefined {
+  #findObstacle({ nodes }: ClientTrouble, { requests, nonHttpRequests }: ActiveFault): string | undefined {
     for (const [node, { nodeAddresses }] of this.#nodeProxies) {
       const direct = [
         ...Object.values(nodeAddresses.reach),
@@ -161,7 +162,7 @@ export class ClientProxies implements ClientTroubles {
     }
     if (this.#watch.hasSucceeded && !this.#hasSeenRequest)
       return `no request went through the proxies that inject faults: ${PROXY_REMEDY}`;
-    if (ineligible > 0 && requests === 0)
+    if (nonHttpRequests > 0 && requests === 0)
       return 'only unencrypted HTTP/1 requests can be duplicated: use clients:drop+cut';
     return undefined;
   }

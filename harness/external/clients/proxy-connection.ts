@@ -31,9 +31,9 @@ interface ConnectionOptions {
   /** Shared by the connections to one node. */
   readonly gate: Gate;
   /** Called when the client dials or sends while `gate` is cut. */
-  readonly stalled: (connection: ClientConnection) => void;
+  readonly onStall: (connection: ClientConnection) => void;
   /** Called with the first bytes of each request. */
-  readonly asked: (connection: ClientConnection, request: Buffer) => void;
+  readonly onRequest: (connection: ClientConnection, request: Buffer) => void;
 }
 
 interface Strike {
@@ -44,8 +44,7 @@ interface Strike {
   readonly isEarly: boolean;
   /** Rings when the fault ends. */
   readonly over: Bell;
-  /** Called when the strike has had its effect. */
-  readonly struck: () => void;
+  readonly onEffect: () => void;
 }
 
 export class ClientConnection extends Relay {
@@ -68,7 +67,7 @@ export class ClientConnection extends Relay {
     this.#options = options;
     this.open(node.port, node.host);
     if (this.outbound === undefined) {
-      options.stalled(this);
+      options.onStall(this);
       return;
     }
     options.relayed?.(inbound, this.outbound, false);
@@ -91,17 +90,19 @@ export class ClientConnection extends Relay {
   }
 
   #onClientData(bytes: Buffer): void {
-    if (this.#options.gate.isCut) this.#options.stalled(this);
+    if (this.#options.gate.isCut) this.#options.onStall(this);
     this.#copy?.write(bytes);
-    if (this.#awaitsResponse || bytes.subarray(0, 2).equals(TLS_HANDSHAKE)) return;
+    const isHandshake = bytes.subarray(0, TLS_HANDSHAKE.length).equals(TLS_HANDSHAKE);
+    if (this.#awaitsResponse || isHandshake) return;
     this.#awaitsResponse = true;
-    this.#options.asked(this, bytes);
+    this.#options.onRequest(this, bytes);
   }
 
-  async #withhold(kind: 'drop' | 'delay' | 'cut', { delayMs, isEarly, over, struck }: Strike): Promise<void> {
+  async #withhold(kind: 'drop' | 'delay' | 'cut', strike: Strike): Promise<void> {
+    const { delayMs, isEarly, over, onEffect } = strike;
     const response = await this.#holdNextResponse(over);
     if (response === undefined) return;
-    struck();
+    onEffect();
     if (kind === 'delay') return sleep(delayMs, over);
     // A silent connection is reset in the end, as a router would do. A driver without a timeout would hang for ever.
     if (kind === 'drop') await sleep(Infinity, over);
@@ -111,7 +112,7 @@ export class ClientConnection extends Relay {
 
   /** Sends the first half of these bytes, if that is safe. */
   #sendPart(response: Buffer): boolean {
-    const part = response.subarray(0, response.length >> 1);
+    const part = response.subarray(0, Math.floor(response.length / 2));
     // In these two cases the relay may hold earlier bytes, which the part would overtake.
     if (this.#options.gate.isCut || this.inbound.writableNeedDrain) return false;
     if (OPEN_ENDED_HTTP.test(response.toString('latin1'))) return false;
@@ -123,7 +124,7 @@ export class ClientConnection extends Relay {
    * Sends a copy of the request on a new connection. The client's response waits for that of the copy, so that both
    * requests take effect within the client's operation.
    */
-  async #duplicate({ request, isEarly, over, struck }: Strike): Promise<void> {
+  async #duplicate({ request, isEarly, over, onEffect }: Strike): Promise<void> {
     const copy = connect({ ...this.#node, noDelay: true }).on('error', () => undefined);
     this.#options.relayed?.(this.inbound, copy, true);
     const settled = new Bell();
@@ -134,6 +135,7 @@ export class ClientConnection extends Relay {
       isAnswered ||= /HTTP\/1\.[01] [2-5]/.test(bytes.toString('latin1'));
       if (isAnswered) settled.ring();
     });
+    // A late copy stays in the socket's buffer until the original has its response.
     if (!isEarly) copy.cork();
     copy.write(request);
     this.#copy = copy;
@@ -142,7 +144,7 @@ export class ClientConnection extends Relay {
     if (response !== undefined) {
       copy.uncork();
       await sleep(COPY_TIMEOUT_MS, settled);
-      if (isAnswered) struck();
+      if (isAnswered) onEffect();
     }
     copy.destroy();
   }

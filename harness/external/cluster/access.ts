@@ -47,7 +47,7 @@ export class ClusterAccess {
   }
 
   /** Only clients connect through the proxies that drop responses, so those faults do not affect the probes. */
-  to(node: NodeId, timeoutMs: number, isClient = false): Access {
+  to(node: NodeId, timeoutMs: number, { isClient = false } = {}): Access {
     const { spec, deployment, proxies, killed } = this.#options;
     const deadline = performance.now() + timeoutMs;
     const createNodeAccess = (id: NodeId): NodeAccess => {
@@ -97,11 +97,13 @@ export class ClusterAccess {
     return nodes;
   }
 
+  /** With an `address`, the caller runs an instance of its own, which connects to the services without proxies. */
   describeInstance(address?: string): InstanceSettings {
     const { spec, deployment } = this.#options;
     const [node] = this.entries;
     const { env, runs } = { ...findRole(spec.roles, node)?.spec } as Partial<Role>;
-    if (env === undefined || runs === undefined) return { env: {}, ports: [] };
+    const isPartOfApp = runs !== undefined;
+    if (env === undefined || !isPartOfApp) return { env: {}, ports: [] };
     const deployed = deployment.placement?.(node);
     const direct = {
       ...listPeers(spec.roles, node, (peer) => deployment.addresses(peer).reach),
@@ -109,12 +111,9 @@ export class ClusterAccess {
       config: deployed?.config ?? '',
       listen: { [INSTANCE_PORT]: address ?? '' },
     };
-    // With an `address`, the caller runs an instance of its own, which connects to the services without proxies.
     const placement = address === undefined ? (deployed ?? direct) : direct;
-    const ports = listPorts(
-      placement,
-      spec.roles.map((role) => role.spec),
-    );
+    const specs = spec.roles.map((role) => role.spec);
+    const ports = listPorts(placement, specs);
     return { env: launchOf({ env, ports: [] }, placement).env, ports };
   }
 

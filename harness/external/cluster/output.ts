@@ -56,7 +56,7 @@ export class ClusterOutput {
 
   log(node: NodeId): OutputLog {
     // A node that is starting may exit. But after an earlier crash, an error that it throws while it serves counts.
-    const countsErrors = (isServing = false): boolean =>
+    const countsErrors = ({ isServing = false } = {}): boolean =>
       this.#hasStarted() &&
       (!this.#supervisor.excuses(node) || (isServing && this.#supervisor.isAdopted(node)));
     const isInstance = splitApplication(this.#spec.roles)?.instances.includes(node) === true;

@@ -71,6 +71,7 @@ function findPullBan(fields: Section): Field | undefined {
 export function readContainer(service: Service, variables: Variables): ContainerSpec {
   const { fields, deploy } = service;
   const resources = deploy.section('resources', { read: 'limits reservations' });
+  // Nothing uses the reservations, but opening their section refuses the keys that are not supported.
   resources.section('reservations', RESERVATIONS);
   const limits = resources.section('limits', { read: 'memory cpus pids' });
   const memory = readBytes(limits.get('memory') ?? fields.get('mem_limit')) ?? 0;
@@ -122,10 +123,9 @@ function readWords(field: Field | undefined): string[] | undefined {
     );
   const unquoted = (piece: string): string => {
     if (/^[$`]/.test(piece)) return piece;
-    const inner = /^['"]/.test(piece) ? piece.slice(1, -1) : piece;
-    return piece.startsWith("'")
-      ? inner
-      : inner.replaceAll(/\\(.)/gs, (_, char: string) => ESCAPES[char] ?? char);
+    if (piece.startsWith("'")) return piece.slice(1, -1);
+    const inner = piece.startsWith('"') ? piece.slice(1, -1) : piece;
+    return inner.replaceAll(/\\(.)/gs, (_, char: string) => ESCAPES[char] ?? char);
   };
   return (text.match(WORD) ?? []).map((word) => word.replaceAll(PIECE, unquoted));
 }
@@ -183,17 +183,14 @@ function readHealthTest(check: Section): string[] | undefined {
   if (check.get('disable')?.flag() === true) return ['NONE'];
   const test = check.get('test');
   if (test?.form === 'a string') return ['CMD-SHELL', test.text()];
-  test
-    ?.items()
-    .at(0)
-    ?.match(/^(CMD|CMD-SHELL|NONE)$/, 'CMD, CMD-SHELL or NONE');
+  const testKind = test?.items().at(0);
+  testKind?.match(/^(CMD|CMD-SHELL|NONE)$/, 'CMD, CMD-SHELL or NONE');
   return readWords(test);
 }
 
 function readHostConfig(fields: Section, limits: Section): Record<string, unknown> {
-  const cpus = Number(
-    (limits.get('cpus') ?? fields.get('cpus'))?.match(/^(\d*\.?\d+)$/, 'a number such as 0.5')[0] ?? 0,
-  );
+  const cpuLimit = limits.get('cpus') ?? fields.get('cpus');
+  const cpus = Number(cpuLimit?.match(/^(\d*\.?\d+)$/, 'a number such as 0.5')[0] ?? 0);
   const ulimits = fields.named('ulimits');
   for (const option of fields.items('security_opt'))
     if (/^seccomp[:=](?!unconfined$)/.test(option.text()))
@@ -205,11 +202,8 @@ function readHostConfig(fields: Section, limits: Section): Record<string, unknow
     ShmSize: readBytes(fields.get('shm_size')),
     Ulimits: [...ulimits].map(([name, layers]) => {
       const limit = new Section(layers.slice(-1), { read: 'soft hard', short: 'soft' });
-      return {
-        Name: name,
-        Soft: limit.need('soft').integer(),
-        Hard: (limit.get('hard') ?? limit.need('soft')).integer(),
-      };
+      const soft = limit.need('soft');
+      return { Name: name, Soft: soft.integer(), Hard: (limit.get('hard') ?? soft).integer() };
     }),
     Sysctls: Object.fromEntries(fields.assignments('sysctls')),
     Init: fields.get('init')?.flag(),

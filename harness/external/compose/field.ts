@@ -25,6 +25,7 @@ interface Source extends Context {
   /** Where relative paths start. */
   readonly directory: string;
   readonly lines: LineCounter;
+  /** The anchored node to which each alias refers. */
   readonly aliased: Map<unknown, Node>;
   /** The pairs of each map that was read, with those of its merge keys. */
   readonly merged: Map<unknown, ReadonlyMap<string, Pair>>;
@@ -40,12 +41,8 @@ export function readFields(file: string, directory: string, context: Context, re
     refuseAt(`${file}:${lines.linePos(offset).line}`)(problem);
   for (const { code, pos, message } of document.errors) {
     if (text.slice(...pos).includes('\u00a0')) refuse(pos[0], NON_BREAKING_SPACE_ERROR);
-    refuse(
-      pos[0],
-      code === 'MULTIPLE_DOCS'
-        ? 'the file contains a second YAML document; merge the two'
-        : `invalid YAML: ${message}`,
-    );
+    if (code === 'MULTIPLE_DOCS') refuse(pos[0], 'the file contains a second YAML document; merge the two');
+    refuse(pos[0], `invalid YAML: ${message}`);
   }
   const anchors = new Map<string, Node>();
   const aliased = new Map<unknown, Node>();
@@ -80,6 +77,8 @@ export function inForce(layers: readonly Field[]): Field[] {
 /** Plain values that Compose reads as a number, a flag or a date, and then spells another way. */
 const REFORMATTED_BY_COMPOSE =
   /^(?:[-+]?0[\dxob]\w*|\+[\d.]+|-?\d*\.\d*0|-?[\d.]+e[-+]?\d+|\d+(?:_\d+)+|\d{4}-\d\d-\d\d|True|TRUE|False|FALSE)$/;
+
+const UNIT_MS: Record<string, number> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1e3, m: 60e3, h: 3600e3 };
 
 export class Field {
   readonly #source: Source;
@@ -136,7 +135,7 @@ export class Field {
     return interpolate(this.#node.source ?? '', this.#source.variables, this.refuse);
   }
 
-  /** The value of a variable. The message does not quote it, because it may be a password. */
+  /** The text to assign to a variable. The warning does not quote it, because it may be a password. */
   value(): string | undefined {
     if (REFORMATTED_BY_COMPOSE.test(this.#plain))
       this.warn('this value is used as written, but Docker Compose would reformat it; quote it');
@@ -172,17 +171,8 @@ export class Field {
 
   milliseconds(): number {
     this.match(/^(0|(?:\d+(?:\.\d+)?(?:[nuµm]?s|m|h))+)$/, 'a duration such as 500ms or 1m30s');
-    const units: Record<string, number> = {
-      ns: 1e-6,
-      us: 1e-3,
-      µs: 1e-3,
-      ms: 1,
-      s: 1000,
-      m: 60_000,
-      h: 3_600_000,
-    };
     const parts = [...this.text().matchAll(/([\d.]+)([^\d.]+)/g)];
-    return Math.ceil(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * units[unit], 0));
+    return Math.ceil(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * UNIT_MS[unit], 0));
   }
 
   /** An absolute path of this machine. */

@@ -111,36 +111,26 @@ export class Project {
     this.name = values.get('COMPOSE_PROJECT_NAME') ?? this.#top.text('name') ?? folder;
     values.set('COMPOSE_PROJECT_NAME', this.name);
     // Refuses a missing field, and a list in place of the map.
-    this.#top.need('services').entries();
-    const collectLayers = (name: string): Field[] =>
-      inForce(
-        roots.flatMap((root) => {
-          const field = root.entry('services')?.entry(name);
-          return field === undefined ? [] : this.#prependBases([field], root);
-        }),
-      );
+    const servicesField = this.#top.need('services');
+    servicesField.entries();
     const names = [...this.#top.named('services').keys()].filter((name) => !name.startsWith('x-'));
-    this.#declared = new Map(names.map((name) => [name, collectLayers(name)]));
+    this.#declared = new Map(names.map((name) => [name, this.#collectLayers(name, roots)]));
     this.#active = this.#findActiveNames(options);
     this.services = [...this.#active]
       .map((name) => this.#resolveService(name, []))
       .filter(({ ids }) => ids.length > 0);
     if (this.services.length === 0)
-      this.#top
-        .need('services')
-        .refuse(
-          'the compose file has no active service; add a service, or enable a profile in system.profiles',
-        );
+      servicesField.refuse(
+        'the compose file has no active service; add a service, or enable a profile in system.profiles',
+      );
   }
 
   /** Complete once all fields have been read. */
   get warnings(): string[] {
     const { warnings, ignored } = this.#context;
     const names = [...ignored].sort().join(', ');
-    return [
-      ...warnings,
-      ...(names === '' ? [] : [`splitbrain ignores these settings of the compose file: ${names}`]),
-    ];
+    if (names === '') return [...warnings];
+    return [...warnings, `splitbrain ignores these settings of the compose file: ${names}`];
   }
 
   defines(kind: Resource, name: string): boolean {
@@ -151,6 +141,14 @@ export class Project {
   definition(kind: Resource, name: string, keys: Keys, user: Field | Section): Section {
     const defined = this.#top.named(kind);
     return new Section(defined.get(name) ?? user.refuse(notAmong(kind, name, [...defined.keys()])), keys);
+  }
+
+  #collectLayers(service: string, roots: readonly Field[]): Field[] {
+    const layers = roots.flatMap((root) => {
+      const field = root.entry('services')?.entry(service);
+      return field === undefined ? [] : this.#prependBases([field], root);
+    });
+    return inForce(layers);
   }
 
   /** Prepends the services that the first layer extends. */
@@ -188,12 +186,12 @@ export class Project {
     const isWanted = (serviceProfiles: string[]): boolean =>
       serviceProfiles.length === 0 ||
       wanted.some((profile) => profile === '*' || serviceProfiles.includes(profile));
+    // As on Compose's command line, a service that the user names is active whatever its profiles are.
     const named = [...strike, ...clients];
-    return new Set(
-      [...this.#declared].flatMap(([name, layers]) =>
-        named.includes(name) || isWanted(readProfiles(layers)) ? name : [],
-      ),
+    const active = [...this.#declared].filter(
+      ([name, layers]) => named.includes(name) || isWanted(readProfiles(layers)),
     );
+    return new Set(active.map(([name]) => name));
   }
 
   /** @param waiting the chain of services that depend on this one, the outermost first */
@@ -220,9 +218,10 @@ export class Project {
       if (!this.#declared.has(name)) place.refuse(notAmong('services', name, [...this.#declared.keys()]));
       if (!this.#active.has(name))
         place.refuse(`the profile of ${name} is not active; add it to system.profiles`);
-      const cycle = waiting.includes(name) ? [...waiting.slice(waiting.indexOf(name)), name] : undefined;
-      if (cycle !== undefined)
+      if (waiting.includes(name)) {
+        const cycle = [...waiting.slice(waiting.indexOf(name)), name];
         place.refuse(`services wait for each other (${cycle.join(' → ')}); break the cycle`);
+      }
       return this.#resolveService(name, waiting);
     };
     const linked = fields.items('links').map((link) => find(link.text().split(':')[0], link));
@@ -237,7 +236,7 @@ export class Project {
   }
 }
 
-/** A name in a list stands for the default settings, so it replaces earlier ones. */
+/** In the list form of `depends_on`, a name stands for the default settings, so it replaces the earlier layers. */
 function readDependency(layers: readonly Field[]): Section {
   const listed = layers.findLastIndex(({ form }) => form === 'a string');
   return new Section(layers.slice(Math.max(listed, 0)), DEPENDENCY);

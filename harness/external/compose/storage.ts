@@ -68,9 +68,8 @@ export class Volumes {
 
   constructor(project: Project) {
     this.#project = project;
-    for (const { item, type, source, readOnly } of project.services.flatMap(({ fields }) =>
-      readVolumes(fields),
-    ))
+    const volumes = project.services.flatMap(({ fields }) => readVolumes(fields));
+    for (const { item, type, source, readOnly } of volumes)
       if (type === 'bind' && !readOnly) this.#copied.set(item.localPath(source), item);
     for (const [path, item] of this.#copied) if (existsSync(path)) requireCopyable(path, item);
   }
@@ -131,19 +130,13 @@ export class Volumes {
       const name = grant.need('source').text();
       const target = posix.resolve(directory, grant.text('target') ?? name);
       const definition = this.#project.definition(kind, name, CONTENT, item);
-      const content = definition.get('content');
-      const variable = definition.text('environment');
-      const text =
-        content?.text() ??
-        (variable &&
-          (this.#project.variables.get(variable) ?? definition.refuse(`set the variable ${variable}`)));
+      const text = this.#readInlineText(definition);
       const [mode, uid, gid] = ['mode', 'uid', 'gid'].map((key) => grant.get(key));
       if (kind === 'secrets') learnSecretFile(name, text ?? salvageText(definition.need('file').localPath()));
-      if (text !== undefined)
-        return [
-          target,
-          { text, ...defined({ mode: mode?.mode(), uid: uid?.integer(), gid: gid?.integer() }) },
-        ];
+      if (text !== undefined) {
+        const permissions = defined({ mode: mode?.mode(), uid: uid?.integer(), gid: gid?.integer() });
+        return [target, { text, ...permissions }];
+      }
       if ((mode ?? uid ?? gid) !== undefined)
         item.warn(
           'mode, uid and gid are ignored: as in Docker Compose, the mounted file keeps its own mode and owner',
@@ -152,6 +145,15 @@ export class Volumes {
       return [target, { type: 'bind', source: requireFileOrDirectory(file.localPath(), file), target }];
     });
     return new Map(grants);
+  }
+
+  /** The text of a secret or config from `content` or `environment`. Undefined if it comes from a file. */
+  #readInlineText(definition: Section): string | undefined {
+    const content = definition.get('content');
+    const variable = definition.text('environment');
+    if (content !== undefined) return content.text();
+    if (variable === undefined || variable === '') return variable;
+    return this.#project.variables.get(variable) ?? definition.refuse(`set the variable ${variable}`);
   }
 }
 
@@ -164,15 +166,9 @@ function readVolumes(fields: Section): Volume[] {
       .items('volumes')
       .map((item) => (item.form === 'a map' ? readLongForm(item) : readShortForm(item))),
     ...fields.items('tmpfs').map((item): Volume => {
-      const [target, options] = item.match(/^([^:]+):?(.*)$/, 'a path');
-      return {
-        item,
-        type: 'tmpfs',
-        source: undefined,
-        target: containerPath(item, target),
-        readOnly: false,
-        options,
-      };
+      const [path, options] = item.match(/^([^:]+):?(.*)$/, 'a path');
+      const target = containerPath(item, path);
+      return { item, type: 'tmpfs', source: undefined, target, readOnly: false, options };
     }),
   ];
   return [...new Map(volumes.map((volume) => [volume.target, volume])).values()];
@@ -185,13 +181,8 @@ function readShortForm(item: Field): Volume {
   const modes = parts.at(1)?.split(',') ?? [];
   for (const mode of modes)
     if (!MODE.test(mode)) item.refuse(`the mode "${mode}" is not supported; use ro or rw`);
-  return {
-    item,
-    type: /^[./~]/.test(source ?? '') ? 'bind' : 'volume',
-    source,
-    target,
-    readOnly: modes.includes('ro'),
-  };
+  const isHostPath = /^[./~]/.test(source ?? '');
+  return { item, type: isHostPath ? 'bind' : 'volume', source, target, readOnly: modes.includes('ro') };
 }
 
 function readLongForm(item: Field): Volume {
@@ -199,6 +190,7 @@ function readLongForm(item: Field): Volume {
   const type = mount.need('type').choice({ volume: 'volume', bind: 'bind', tmpfs: 'tmpfs' } as const);
   const source = mount.text('source');
   if (type === 'bind' && source === undefined) item.refuse('a bind mount needs a source');
+  // Opening the section refuses the options that are not supported.
   mount.section('volume', VOLUME_OPTIONS);
   const tmpfs = mount.section('tmpfs', { read: 'size mode' });
   const mode = tmpfs.get('mode')?.mode().toString(8);

@@ -50,7 +50,8 @@ class BodyStart {
       const text = decodeIfText(plain.subarray(0, TEXT_MAX), true);
       this.#text = text !== undefined && plain.length > TEXT_MAX ? text + CUT : text;
     }
-    return this.#text === '' ? undefined : (this.#text ?? `(${this.#length} bytes of binary data)`);
+    if (this.#text === undefined) return `(${this.#length} bytes of binary data)`;
+    return this.#text === '' ? undefined : this.#text;
   }
 }
 
@@ -88,9 +89,8 @@ export class RecordedRequest {
   markSent(socket?: Socket | null): void {
     const exchange = this.#exchange;
     if (socket && exchange.node === undefined) {
-      exchange.node = this.#log.context.findNode(
-        joinAddress(socket.remoteAddress ?? '', socket.remotePort ?? 0),
-      );
+      const address = joinAddress(socket.remoteAddress ?? '', socket.remotePort ?? 0);
+      exchange.node = this.#log.context.findNode(address);
       if (exchange.node !== undefined) exchange.address = undefined;
     }
     if (socket) ignoreSocket(socket);
@@ -153,26 +153,27 @@ interface Recorded {
 
 type Method = (...parameters: unknown[]) => unknown;
 
-/** A method for a recorded object. It calls `see`, and then the method of that name in the object's class. */
+/** Creates a method that shadows `name` on a request or response. It calls `observe`, and then the class's method. */
 function createObserver(
   name: string,
-  see: (record: RecordedRequest, parameters: unknown[], self: object) => void,
+  observe: (record: RecordedRequest, parameters: unknown[], self: object) => void,
 ): Method {
   return function (this: Required<Recorded>, ...parameters) {
-    see(this[RECORD], parameters, this);
+    observe(this[RECORD], parameters, this);
     return (Object.getPrototypeOf(this) as Record<string, Method>)[name].apply(this, parameters);
   };
 }
 
-const [WRITE, END] = ['write', 'end'].map((name) =>
-  createObserver(name, (record, [piece], request) =>
-    record.addBody(piece, (request as ClientRequest).getHeader('content-encoding')),
-  ),
-);
+function recordWrite(record: RecordedRequest, [piece]: unknown[], request: object): void {
+  record.addBody(piece, (request as ClientRequest).getHeader('content-encoding'));
+}
+
+const WRITE = createObserver('write', recordWrite);
+const END = createObserver('end', recordWrite);
 const PUSH = createObserver('push', (record, [piece]) =>
   piece === null ? record.end() : record.addResponse(piece),
 );
-/** undici passes each piece of a body to one of these methods, last. Its version 6 has no channels for bodies. */
+/** undici 6 has no channels for bodies. Each piece is the last argument of one of these methods of its request. */
 const UNDICI_OBSERVERS = ['onBodySent', 'onData', 'onResponseData'].map((name) => {
   const add = name === 'onBodySent' ? 'addBody' : 'addResponse';
   return [name, createObserver(name, (record, parameters) => record[add](parameters.at(-1)))] as const;

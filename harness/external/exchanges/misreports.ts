@@ -30,6 +30,7 @@ import type { OperationLog } from './operation-log.ts';
 
 /** The first successes of a function show which of its requests decide an operation. */
 const SUCCESSES_SAMPLED = 100;
+const TIMEOUT = /^no answer|time/i;
 
 const REMEDIES = {
   ok: 'Await each request and let its error propagate from the function, so that the outcome is recorded as unknown.',
@@ -41,9 +42,13 @@ const REMEDIES = {
     "those retries, set `connections: 'kept'`.",
 };
 
+type Outcome = 'ok' | 'fail';
+
+/** An operation whose outcome no response supports. */
 interface Suspect {
+  /** The history's index of the invocation. */
   readonly operation: number;
-  /** Present if the exchange contradicts the outcome. Absent if it only fails to support the outcome. */
+  /** The exchange that contradicts the outcome. Absent if the exchanges only fail to support it, as a 5xx does. */
   readonly contradiction: Exchange | undefined;
 }
 
@@ -52,7 +57,7 @@ interface ClientFunction {
   successes: number;
   /** The requests that have been the only write of a success, in the words of `nameRequest`. */
   readonly deciding: Set<string>;
-  readonly suspects: Record<'ok' | 'fail', Suspect[]>;
+  readonly suspects: Record<Outcome, Suspect[]>;
 }
 
 export class MisreportDetector {
@@ -77,16 +82,20 @@ export class MisreportDetector {
       deciding: new Set<string>(),
       suspects: { ok: [], fail: [] },
     }));
+    if (completion.type === 'ok' && exchanges.some(hasUsableResponse)) {
+      if (record.successes < SUCCESSES_SAMPLED) noteDecidingRequest(record, exchanges);
+      record.successes++;
+      return;
+    }
+    // An exchange that the log has left out might support the outcome.
+    if (log.omitted !== 0) return;
     if (completion.type === 'fail') {
       const write = findUnconfirmedWrite(exchanges);
-      if (write !== undefined && log.omitted === 0)
-        record.suspects.fail.push({
-          operation,
-          contradiction: hasResponse(write) ? undefined : { ...write },
-        });
-    } else if (exchanges.some(hasProperResponse)) {
-      if (record.successes++ < SUCCESSES_SAMPLED) noteDecidingRequest(record, exchanges);
-    } else if (log.omitted === 0 && !hasData(completion.value, value)) {
+      if (write === undefined) return;
+      // A copy, because a late response would change the exchange.
+      record.suspects.fail.push({ operation, contradiction: hasResponse(write) ? undefined : { ...write } });
+    } else if (!hasData(completion.value, value)) {
+      // A result with data is not suspect: the function must have got it from somewhere that is not recorded.
       const haveAllFailed = exchanges.every(
         (exchange) => exchange.error !== undefined && !hasResponse(exchange),
       );
@@ -100,21 +109,19 @@ export class MisreportDetector {
 
   /** @param readHistory is called only if there are suspects, because it unpacks the history */
   conclude(readHistory: () => History): Misreport[] {
-    return [...this.#listFalseOutcomes(readHistory), ...this.#listDriverRetries()];
+    const misreports = this.#listFalseOutcomes(readHistory);
+    return this.#driverRetries.length === 0 ? misreports : [...misreports, this.#reportDriverRetries()];
   }
 
-  #listDriverRetries(): Misreport[] {
-    if (this.#driverRetries.length === 0) return [];
+  #reportDriverRetries(): Misreport {
     const names = formatList([...new Set(this.#driverRetries.map(({ f }) => `"${f}"`))]);
-    return [
-      {
-        operations: this.#driverRetries.map(({ operation }) => operation),
-        reported: 'once',
-        isCertain: false,
-        sentence: `The client's driver retried ${names} after lost responses, so a call may take effect twice.`,
-        remedy: REMEDIES.once,
-      },
-    ];
+    return {
+      operations: this.#driverRetries.map(({ operation }) => operation),
+      reported: 'once',
+      isCertain: false,
+      sentence: `The client's driver retried ${names} after lost responses, so a call may take effect twice.`,
+      remedy: REMEDIES.once,
+    };
   }
 
   #listFalseOutcomes(readHistory: () => History): Misreport[] {
@@ -126,52 +133,47 @@ export class MisreportDetector {
     );
   }
 
-  #buildMisreport(
-    f: string,
-    record: ClientFunction,
-    type: 'ok' | 'fail',
-    history: History,
-  ): Misreport | undefined {
-    // The harness may have given up on the operation before the function ended.
-    const calls = callsAt(
-      record.suspects[type].map(({ operation }) => operation),
-      history,
-    ).filter(({ completion }) => completion?.type === type);
+  /** Reports all suspects of this function and outcome, if one of them has a contradiction that nothing explains. */
+  #buildMisreport(f: string, record: ClientFunction, type: Outcome, history: History): Misreport | undefined {
+    const operations = record.suspects[type].map(({ operation }) => operation);
+    // The history may have another outcome, if the harness gave up on the operation before the function ended.
+    const calls = callsAt(operations, history).filter(({ completion }) => completion?.type === type);
     const recorded = new Set(calls.map(({ invoke }) => invoke.index));
     const suspects = record.suspects[type].filter(({ operation }) => recorded.has(operation));
     const cached = type === 'ok' ? this.#findCachedResults(f, recorded, history) : new Set();
-    const isDeciding = (exchange: Exchange): boolean =>
-      type === 'ok' || record.deciding.has(nameRequest(exchange));
-    // A timeout shows the mistake more plainly than a lost connection does.
-    const isTimeout = ({ contradiction }: Suspect): boolean =>
-      /^no answer|time/i.test(contradiction?.error ?? '');
-    const first = [...suspects.filter(isTimeout), ...suspects].find(
-      ({ operation, contradiction }) =>
-        contradiction !== undefined && isDeciding(contradiction) && !cached.has(operation),
-    );
-    if (first?.contradiction === undefined) return undefined;
+    const proofs = suspects.flatMap(({ operation, contradiction: exchange }) => {
+      if (exchange === undefined) return [];
+      const isExplained = type === 'ok' ? cached.has(operation) : !record.deciding.has(nameRequest(exchange));
+      return isExplained ? [] : { operation, exchange };
+    });
+    // A timeout shows the bug more plainly than a lost connection does.
+    const example = proofs.find(({ exchange }) => TIMEOUT.test(exchange.error ?? '')) ?? proofs.at(0);
+    if (example === undefined) return undefined;
+    const [{ invoke }] = callsAt([example.operation], history);
+    // In another protocol, the bytes may have been a handshake, or a driver may have sent them again unseen.
+    const isHttp = example.exchange.traffic === undefined;
     const reported =
       type === 'ok' ? 'a success that no node can have given' : 'a refusal that no node has given';
-    const { value, returns } = Object.hasOwn(this.#signatures, f)
-      ? this.#signatures[f]
-      : { value: undefined, returns: undefined };
-    const [{ invoke }] = callsAt([first.operation], history);
-    // Some contradictions are legitimate: a poll may return nothing after a timeout, and a read that timed out may
-    // count as refused. So only a success of a read or a plain write, or a refusal of a plain write, is always wrong.
-    const isAlwaysWrong =
-      type === 'ok'
-        ? isRead(invoke) || (withoutFinalMark(invoke.value) !== null && returns === undefined)
-        : value !== undefined && returns === undefined;
     return {
-      operations: [...new Set([first.operation, ...recorded])],
+      operations: [...new Set([example.operation, ...recorded])],
       reported: type,
-      // In another protocol, the bytes may have been a handshake, or a driver may have sent them again unseen.
-      isCertain: isAlwaysWrong && first.contradiction.traffic === undefined,
+      isCertain: this.#isAlwaysWrong(f, invoke, type) && isHttp,
       sentence:
         `The client's function "${f}"${atFunction(record.code)} reported ${reported}: ` +
-        `${describeExchange(first.contradiction)}.`,
+        `${describeExchange(example.exchange)}.`,
       remedy: REMEDIES[type],
     };
+  }
+
+  /**
+   * A poll may return nothing after a timeout, and a read that timed out may count as refused. So only a success of a
+   * read or a plain write (one with an argument and no result), or a refusal of a plain write, is always wrong.
+   */
+  #isAlwaysWrong(f: string, invoke: Operation, type: Outcome): boolean {
+    const signature = Object.hasOwn(this.#signatures, f) ? this.#signatures[f] : undefined;
+    const hasResult = signature?.returns !== undefined;
+    if (type === 'fail') return signature?.value !== undefined && !hasResult;
+    return isRead(invoke) || (hasArgument(invoke) && !hasResult);
   }
 
   /**
@@ -186,9 +188,10 @@ export class MisreportDetector {
       if (entry.f !== f || typeof entry.process !== 'number') continue;
       if (entry.type === 'invoke') invocations.set(entry.process, entry);
       const invoke = invocations.get(entry.process);
-      if (entry.type !== 'ok' || invoke === undefined || withoutFinalMark(invoke.value) !== null) continue;
+      if (entry.type !== 'ok' || invoke === undefined || hasArgument(invoke)) continue;
       const key = canonical(entry.key ?? null);
-      const caches = ['run', entry.process % this.#concurrency, entry.node].map((owner) => `${owner} ${key}`);
+      const thread = entry.process % this.#concurrency;
+      const caches = ['run', thread, entry.node].map((owner) => `${owner} ${key}`);
       if (!suspects.has(invoke.index)) for (const cache of caches) latest.set(cache, entry.value);
       else if (caches.some((cache) => latest.has(cache) && equal(latest.get(cache) ?? null, entry.value)))
         cached.add(invoke.index);
@@ -197,19 +200,24 @@ export class MisreportDetector {
   }
 }
 
-function hasProperResponse(exchange: Exchange): boolean {
+function hasArgument({ value }: Operation): boolean {
+  return withoutFinalMark(value) !== null;
+}
+
+function hasUsableResponse(exchange: Exchange): boolean {
   return hasResponse(exchange) && !hasServerError(exchange);
 }
 
-/** The last exchange, if it may have written, has no proper response, and follows no successful write. */
+/** The last request sent, if it may have written, got no response or a 5xx status, and no other write succeeded. */
 function findUnconfirmedWrite(exchanges: readonly Exchange[]): Exchange | undefined {
   const last = exchanges.findLast(({ isSent }) => isSent);
-  if (last === undefined || !mayHaveWritten(last) || hasProperResponse(last)) return undefined;
+  if (last === undefined || !mayHaveWritten(last) || hasUsableResponse(last)) return undefined;
   return countAcceptedWrites(exchanges) === 0 ? last : undefined;
 }
 
+/** An exchange in another protocol than HTTP counts once for each of its round trips. */
 function countAcceptedWrites(exchanges: readonly Exchange[]): number {
-  const accepted = exchanges.filter((exchange) => isAcceptedWrite(exchange));
+  const accepted = exchanges.filter(isAcceptedWrite);
   return accepted.reduce((count, { traffic }) => count + (traffic?.roundTrips ?? 1), 0);
 }
 
@@ -217,7 +225,7 @@ function isAcceptedWrite(exchange: Exchange): boolean {
   return mayHaveWritten(exchange) && hasResponse(exchange) && (exchange.status ?? 0) < 300;
 }
 
-/** An operation of several writes, such as a transaction, has no effect unless its last write is sent. */
+/** Only a sole write counts. If an early write of a transaction gets no response, a refusal is still true. */
 function noteDecidingRequest({ deciding }: ClientFunction, exchanges: readonly Exchange[]): void {
   const write = exchanges.find(isAcceptedWrite);
   if (write !== undefined && countAcceptedWrites(exchanges) === 1) deciding.add(nameRequest(write));

@@ -47,6 +47,7 @@ export class ExchangeWatch implements LogContext {
   readonly #system: SystemAccess;
   readonly #detector: MisreportDetector;
   readonly #sink: ExchangeSink | undefined;
+  /** The logs that the sink will get: those of running operations, and those that wait for late responses. */
   readonly #running = new Set<OperationLog>();
   readonly #finished: OperationLog[] = [];
   /** The nodes that operations were meant for. With fewer clients than nodes, those may not be all. */
@@ -96,7 +97,8 @@ export class ExchangeWatch implements LogContext {
     if (completion?.type !== 'ok') this.#hasFailure = true;
     else if (this.#reached.size === 0) this.#addUnseen(log);
     else if (log.exchanges.some(({ node }) => node !== log.node)) this.#rerouted.add(log.operation);
-    if (!this.#running.delete(log)) return;
+    if (!this.#running.has(log)) return;
+    this.#running.delete(log);
     this.#finished.push(log);
     if (this.#finished.length >= 2 * LOGS_HELD) this.#store(this.#finished.splice(0, LOGS_HELD));
   }
@@ -123,8 +125,9 @@ export class ExchangeWatch implements LogContext {
     if (untouched !== undefined) return { misreports: [untouched], caveats: [], notes: [] };
     const misreports = this.#detector.conclude(readHistory);
     const hasFewOperations = this.#operations < OPERATIONS_PER_NODE_MIN * this.#system.entries.length;
+    if (hasFewOperations) return { misreports, caveats: [], notes: [] };
     const reach = this.#reached.size === 0 ? this.#judgeUnseenClient() : this.#judgeUnreachedNodes(hasLeader);
-    return { misreports, caveats: [], notes: [], ...(!hasFewOperations && reach) };
+    return { misreports, caveats: [], notes: [], ...reach };
   }
 
   #store(logs: readonly OperationLog[]): void {
@@ -175,9 +178,8 @@ export class ExchangeWatch implements LogContext {
   }
 
   #describeForeign(): string {
-    return this.#foreignAddresses.size === 0
-      ? ''
-      : ` (the requests went to ${listFew([...this.#foreignAddresses])})`;
+    if (this.#foreignAddresses.size === 0) return '';
+    return ` (the requests went to ${listFew([...this.#foreignAddresses])})`;
   }
 
   /** When no request was recorded, only a failed operation shows that the client depends on the cluster. */

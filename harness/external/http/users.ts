@@ -21,9 +21,9 @@ import { type Content, encodeBody, encodeQuery } from './bodies.ts';
 import { parseBody } from './client.ts';
 import { CookieJar } from './cookies.ts';
 
-/** Only these say that the request was not carried out, so that a write can be sent again. */
-const REPEATS = [307, 308];
-const REDIRECTS = [301, 302, 303, ...REPEATS];
+/** Only these redirects say that the request was not carried out, so that a write can be sent again. */
+const RESEND_STATUSES = [307, 308];
+const REDIRECT_STATUSES = [301, 302, 303, ...RESEND_STATUSES];
 const REDIRECTS_MAX = 10;
 const ACCEPT = 'application/json, text/plain, */*';
 /** Only for parsing paths. */
@@ -67,6 +67,7 @@ export class Users implements SystemUsers {
     return getOrInsert(this.#users, String(name), () => new User(this.#options));
   }
 
+  /** Returns a function that restores the users, with their cookies and headers, to their present state. */
   mark(): () => void {
     const marked = [...this.#users].map(([name, user]) => ({ name, user, restore: user.mark() }));
     return () => {
@@ -88,7 +89,7 @@ interface Outgoing extends UserRequest {
 
 class User implements UserSession {
   headers: UserSession['headers'] = {};
-  #ownJar = new CookieJar();
+  #lastingJar = new CookieJar();
   readonly #options: UsersOptions;
 
   constructor(options: UsersOptions) {
@@ -114,10 +115,10 @@ class User implements UserSession {
   }
 
   mark(): () => void {
-    const jar = this.#ownJar.copy();
+    const jar = this.#lastingJar.copy();
     const headers = { ...this.headers };
     return () => {
-      this.#ownJar = jar.copy();
+      this.#lastingJar = jar.copy();
       this.headers = { ...headers };
     };
   }
@@ -127,9 +128,10 @@ class User implements UserSession {
     return 'a session';
   }
 
+  /** A visit with `jars` works on a copy, so that its cookies do not affect later visits. */
   get #jar(): CookieJar {
     const jars = findVisit()?.jars;
-    return jars === undefined ? this.#ownJar : getOrInsert(jars, this, () => this.#ownJar.copy());
+    return jars === undefined ? this.#lastingJar : getOrInsert(jars, this, () => this.#lastingJar.copy());
   }
 
   #helperFor(method: string): UserSession['post'] {
@@ -145,10 +147,12 @@ class User implements UserSession {
 
   /** The first response that is not a redirect to follow. */
   async #follow(first: Outgoing): Promise<HttpResponse> {
-    for (let [outgoing, count] = [first, 0]; ; count++) {
+    const followed = isRead(first.method) ? REDIRECT_STATUSES : RESEND_STATUSES;
+    let outgoing = first;
+    for (let count = 0; ; count++) {
       const response = await this.#send(outgoing);
       const { status, headers } = response;
-      if (!(isRead(first.method) ? REDIRECTS : REPEATS).includes(status)) return response;
+      if (!followed.includes(status)) return response;
       const { location } = headers;
       const url = typeof location === 'string' ? URL.parse(location, outgoing.url.href) : null;
       if (url === null) return response;
@@ -181,9 +185,9 @@ class User implements UserSession {
     const response = await visit.access.request(port, url.pathname + url.search, request);
     const { status, headers } = response;
     for (const header of [headers['set-cookie'] ?? []].flat()) this.#jar.store(header, url.pathname);
-    if (REDIRECTS.includes(status) && !REPEATS.includes(status))
+    if (REDIRECT_STATUSES.includes(status) && !RESEND_STATUSES.includes(status))
       visit.redirect = { location: String(headers.location ?? ''), isAfterWrite: !isRead(method) };
-    if (isRead(method) || isRefusing(status) || REPEATS.includes(status)) visit.harmless++;
+    if (isRead(method) || isRefusing(status) || RESEND_STATUSES.includes(status)) visit.harmless++;
     return response;
   }
 
@@ -230,7 +234,7 @@ function isRefusing(status: number): boolean {
   return status >= 400 && status < 500;
 }
 
-/** How a form says that it is done. The page that it leads to may not even exist, so it must not decide the outcome. */
+/** A server confirms a form this way. The redirect is not followed, because its page must not decide the outcome. */
 function isRedirectAfterWrite(method: string, status: number): boolean {
   return !isRead(method) && (status === 302 || status === 303);
 }

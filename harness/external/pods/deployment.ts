@@ -39,7 +39,7 @@ import { ensureUserImage } from './image.ts';
 import { launchInOrder, settle, type LaunchOptions } from './launch-order.ts';
 import { findDataVolume } from './mounts.ts';
 import { Outages } from './outages.ts';
-import { Pod } from './pod.ts';
+import { Pod, type PodPlan } from './pod.ts';
 import { Resources } from './resources/resources.ts';
 import type { PodsSpec } from './spec.ts';
 
@@ -60,45 +60,46 @@ export class Pods implements Deployment {
   readonly runtime = 'docker';
   readonly bystanders: readonly NodeId[];
   readonly entries: readonly NodeId[];
-  readonly #notes: string[] = [];
+  readonly notes: string[] = [];
   readonly #specs: PodsSpec['pods'];
   readonly #roles: readonly PlacedRole[];
   readonly #plan: ClusterPlan;
   readonly #site: Site;
   readonly #run: EngineRun;
   readonly #resources: Resources;
+  /** The recent faults, which may explain why a service that depends on their nodes exits. */
   readonly #outages: Outages;
   readonly #launchMs: number;
   readonly #holders = new Map<NodeId, Holder>();
-  /** The holders that have the barrier's rules. */
   readonly #holdersWithBarrier = new Map<NodeId, Holder>();
   readonly #upgradeImages = new Map<NodeId, string>();
   readonly #pods = new Map<NodeId, Pod>();
-  /** Present if the test has mounted disks on this machine. */
-  #marks: RunMarks | undefined;
+  /** Present if the test has mounted disks on this machine. Removing the marks removes those disks. */
+  #loopDiskMarks: RunMarks | undefined;
   /** The ports of the host and the subnet that this test cannot share. */
   readonly #exclusiveResources: readonly string[];
-  /** True from the start of a test with faults of the links, until a packet between two nodes was seen. */
-  #isCountingTraffic = false;
+  /** True in a test with link faults, until a packet between two nodes shows that those faults meet traffic. */
+  #mayMissTraffic = false;
   #baseImage: string | undefined;
-  #releaseResources: (() => void) | undefined;
+  #releaseExclusiveResources: (() => void) | undefined;
 
   readonly links: Parts['links'] = {
     cut: (links) => {
-      this.#noteLinks('cut', links, true);
+      this.#noteLinkOutage('begin', 'cut', links);
       return this.#forEachHolder('to', links, (holder, senders) => holder.cut(senders));
     },
     heal: (links) => {
-      this.#noteLinks('cut', links, false);
+      this.#noteLinkOutage('end', 'cut', links);
       return this.#forEachHolder('to', links, (holder, senders) => holder.heal(senders));
     },
     shape: (links, shape) => {
-      this.#noteLinks('disturbed', links, Object.keys(shape).length > 0);
+      const isHealing = Object.keys(shape).length === 0;
+      this.#noteLinkOutage(isHealing ? 'end' : 'begin', 'disturbed', links);
       return this.#forEachHolder('from', links, (holder, peers) => holder.agent.call('shape', peers, shape));
     },
     reset: (links) => {
-      // A reset is a fault that begins and ends at once.
-      for (const isInForce of [true, false]) this.#noteLinks('reset', links, isInForce);
+      this.#noteLinkOutage('begin', 'reset', links);
+      this.#noteLinkOutage('end', 'reset', links);
       return this.#forEachHolder('from', links, (holder, peers) => holder.reset(peers));
     },
   };
@@ -110,14 +111,14 @@ export class Pods implements Deployment {
   readonly processors: Parts['processors'];
   readonly memory: Parts['memory'] = {
     exhaust: (node) => {
-      this.#outages.note('down', [node], true);
+      this.#outages.begin('down', node);
       return this.#pod(node).program.dieOf(() => this.#resources.exhaustMemory(node));
     },
   };
 
   readonly shutdowns: Parts['shutdowns'] = {
     terminate: (node, graceMs) => {
-      this.#outages.note('down', [node], true);
+      this.#outages.begin('down', node);
       return this.#pod(node).program.terminate(graceMs);
     },
   };
@@ -159,10 +160,6 @@ export class Pods implements Deployment {
     this.processors = this.#resources.processors;
   }
 
-  get notes(): readonly string[] {
-    return this.#notes;
-  }
-
   get lacks(): Deployment['lacks'] {
     return this.#run.lacks;
   }
@@ -174,33 +171,34 @@ export class Pods implements Deployment {
   async start(): Promise<void> {
     const { progress } = this.#plan;
     const { stopped } = this.#site;
+    const { engine } = this.#run;
     const images = new Map<NodeId, string>();
     await allOrAbort(this.#specs, stopped, async ({ id, image, upgradeImage }, signal) => {
       if (upgradeImage !== undefined && this.#plan.abilities?.has('upgrade') === true)
-        this.#upgradeImages.set(
-          id,
-          await ensureUserImage(this.#run.engine, upgradeImage, { progress, signal }),
-        );
-      images.set(id, await ensureUserImage(this.#run.engine, image, { progress, signal }));
+        this.#upgradeImages.set(id, await ensureUserImage(engine, upgradeImage, { progress, signal }));
+      images.set(id, await ensureUserImage(engine, image, { progress, signal }));
     });
-    this.#releaseResources = await awaitTurn(this.#exclusiveResources, { progress, signal: stopped });
+    this.#releaseExclusiveResources = await awaitTurn(this.#exclusiveResources, {
+      progress,
+      signal: stopped,
+    });
     const infra = await this.#run.prepare(stopped);
     this.#baseImage = infra.image;
     progress(`containers for each node on network ${infra.network.cidr}`);
-    if (this.#plan.abilities?.has('power') === true) await this.#startOnLoopDisks(infra);
+    const cutsPower = this.#plan.abilities?.has('power') === true;
+    if (cutsPower) await this.#startOnLoopDisks(infra);
     else await this.#resources.start(infra.image);
     await this.#makePods(infra, images);
-    await this.#proxyStatements();
-    await this.#closePorts();
-    await this.#countTraffic();
+    await this.#startStatementProxies();
+    await this.#closePortsOfBarrier();
+    await this.#startCountingTraffic();
     await launchInOrder([...images.keys()], (id) => this.#pod(id), this.#launchOptions);
-    // A power failure first holds back the node's syncs. The tracers start while the nodes get ready.
-    if (this.#marks !== undefined)
-      await Promise.all(this.#plan.nodes.map((node) => this.fileCalls.prepare(node)));
+    // A power cut first holds back the node's syncs with strace, which can start while the nodes get ready.
+    if (cutsPower) await Promise.all(this.#plan.nodes.map((node) => this.fileCalls.prepare(node)));
   }
 
   async settle(): Promise<void> {
-    this.#notes.push(...(await settle([...this.#pods.values()], this.#launchOptions)));
+    this.notes.push(...(await settle([...this.#pods.values()], this.#launchOptions)));
     await this.power.flush();
   }
 
@@ -217,12 +215,12 @@ export class Pods implements Deployment {
    * they send nothing at all, they are independent, and the fault counts.
    */
   async findLinkMiss(): Promise<Miss | undefined> {
-    if (!this.#isCountingTraffic) return undefined;
+    if (!this.#mayMissTraffic) return undefined;
     const { nodes } = this.#plan;
-    const traffic = await Promise.all(nodes.map((node) => requireNode(this.#holders, node).readTraffic()));
-    if (traffic.some(({ toPeers }) => toPeers)) this.#isCountingTraffic = false;
+    const traffic = await Promise.all(nodes.map((node) => this.#holder(node).readTraffic()));
+    if (traffic.some(({ toPeers }) => toPeers)) this.#mayMissTraffic = false;
     const caller = nodes.find((_, index) => traffic[index].elsewhere);
-    if (!this.#isCountingTraffic || caller === undefined) return undefined;
+    if (!this.#mayMissTraffic || caller === undefined) return undefined;
     return {
       why:
         `no node sent a packet to another, and ${caller} connected to something that is not a node, so the fault ` +
@@ -235,12 +233,12 @@ export class Pods implements Deployment {
   }
 
   statements(database: NodeId): Remote<StatementProxy> {
-    const { agent } = requireNode(this.#holders, database);
+    const { agent } = this.#holder(database);
     return (method, ...args) => agent.call('statements', method, ...(args as unknown[])) as never;
   }
 
   addresses(node: NodeId): AllAddresses {
-    return requireNode(this.#holders, node).addresses;
+    return this.#holder(node).addresses;
   }
 
   state(node: NodeId): Promise<NodeState> {
@@ -248,12 +246,12 @@ export class Pods implements Deployment {
   }
 
   kill(node: NodeId): Promise<void> {
-    this.#outages.note('down', [node], true);
+    this.#outages.begin('down', node);
     return this.#pod(node).program.kill();
   }
 
   async restart(node: NodeId): Promise<void> {
-    this.#outages.note('down', [node], false);
+    this.#outages.end('down', node);
     await this.power.inTurn(node, () => this.#pod(node).program.start());
     await this.fileCalls.restarted(node);
   }
@@ -269,16 +267,18 @@ export class Pods implements Deployment {
       generation: (plan.generation ?? 0) + 1,
     };
     // Probes may still be asking about the old container, so it is only removed with the run.
-    await this.power.inTurn(node, async () => void this.#pods.set(node, await Pod.make(nextPlan, new Set())));
+    await this.power.inTurn(node, async () => {
+      this.#pods.set(node, await Pod.make(nextPlan, new Set()));
+    });
   }
 
   pause(node: NodeId): Promise<void> {
-    this.#outages.note('paused', [node], true);
+    this.#outages.begin('paused', node);
     return this.#pod(node).program.pause();
   }
 
   resume(node: NodeId): Promise<void> {
-    this.#outages.note('paused', [node], false);
+    this.#outages.end('paused', node);
     return this.#pod(node).program.resume();
   }
 
@@ -301,7 +301,7 @@ export class Pods implements Deployment {
   probe(node: NodeId, name: string, body: JsonObject, timeoutMs: number): Json | Promise<Json> {
     if (name === 'power') return this.power.probe(node);
     if (name === 'ping' || name === 'heard' || name === 'connections')
-      return within(timeoutMs, requireNode(this.#holders, node).agent.call(name, body as never));
+      return within(timeoutMs, this.#holder(node).agent.call(name, body as never));
     return within(timeoutMs, this.#resources.probe(node, name, body));
   }
 
@@ -317,8 +317,8 @@ export class Pods implements Deployment {
     for (const holder of this.#holders.values()) holder.close();
     await this.power.idle();
     await this.#run.remove().finally(() => {
-      this.#releaseResources?.();
-      this.#marks?.remove();
+      this.#releaseExclusiveResources?.();
+      this.#loopDiskMarks?.remove();
     });
   }
 
@@ -326,23 +326,28 @@ export class Pods implements Deployment {
     return requireNode(this.#pods, id);
   }
 
+  #holder(id: NodeId): Holder {
+    return requireNode(this.#holders, id);
+  }
+
   get #launchOptions(): LaunchOptions {
     const { stopped, launch, explain } = this.#site;
     return { timeoutMs: this.#launchMs, progress: this.#plan.progress, stopped, launch, explain };
   }
 
-  #noteLinks(how: string, links: readonly Link[], isInForce: boolean): void {
-    for (const link of links) this.#outages.note(`${linkName(link)} ${how}`, [link.from, link.to], isInForce);
+  #noteLinkOutage(change: 'begin' | 'end', fault: string, links: readonly Link[]): void {
+    for (const link of links)
+      for (const node of [link.from, link.to]) this.#outages[change](`${linkName(link)} ${fault}`, node);
   }
 
   async #startOnLoopDisks({ engine, runId, image }: Infrastructure): Promise<void> {
     const { disks } = this.#resources;
-    this.#marks = new RunMarks(runId);
+    this.#loopDiskMarks = new RunMarks(runId);
     for (const spec of this.#specs.filter(({ id }) => this.#plan.nodes.includes(id))) {
       const volume = findDataVolume(spec, runId);
       if (volume === undefined)
         throw new UsageError(`the power fault needs a volume for the data of ${spec.id}`);
-      const path = this.power.mount(spec.id, this.#marks, disks.sizeMiB(spec.id) ?? spec.diskMiB);
+      const path = this.power.mount(spec.id, this.#loopDiskMarks, disks.sizeMiB(spec.id) ?? spec.diskMiB);
       await createVolumeAt(engine, volume, path);
     }
     try {
@@ -351,75 +356,73 @@ export class Pods implements Deployment {
     } catch (error) {
       // The path exists only inside our mount, so an engine in a virtual machine or another namespace misses it.
       if (!/failed to mount local volume/.test(messageOf(error))) throw error;
-      throw new UsageError(`the power fault cannot be injected, because ${ENGINE_ELSEWHERE}`, {
-        cause: error,
-      });
+      const message = `the power fault cannot be injected, because ${ENGINE_ELSEWHERE}`;
+      throw new UsageError(message, { cause: error });
     }
   }
 
   async #makePods(infra: Infrastructure, images: ReadonlyMap<NodeId, string>): Promise<void> {
     const { nodes, abilities } = this.#plan;
-    const { stopped, log } = this.#site;
     const ips = new Map(this.#specs.map(({ id }, position) => [id, nodeAddress(infra.network, position)]));
     const hosts = this.#specs.flatMap((spec) =>
       namesOf(spec).map((name) => `${name}:${requireNode(ips, spec.id)}`),
     );
-    const isShaped = SHAPES.some((ability) => abilities?.has(ability) ?? true);
+    const mayShapeLinks = abilities === undefined || SHAPES.some((ability) => abilities.has(ability));
     const script = await bundleScript(moduleBeside(import.meta.url, './agent/agent-main'));
     // Two containers that fill the same volume at once would conflict.
     const enqueue = oneAtATime();
     const filledVolumes = new Set<string>();
-    await allOrAbort(this.#specs, stopped, async (spec, signal) => {
+    await allOrAbort(this.#specs, this.#site.stopped, async (spec, signal) => {
       const { id } = spec;
       const isNode = nodes.includes(id);
       const inside = spec.container(ips);
-      const holder = await Holder.start({
-        infra,
-        pod: spec,
-        ip: requireNode(ips, id),
-        hosts,
-        hasDetour: isNode && isShaped,
-      });
+      const ip = requireNode(ips, id);
+      const holder = await Holder.start({ infra, pod: spec, ip, hosts, hasDetour: isNode && mayShapeLinks });
       this.#holders.set(id, holder);
-      const takeAssertions: AssertionSource = (hasExited) => holder.agent.call('takeAssertions', hasExited);
-      const plan = {
-        infra,
-        spec,
-        inside,
-        holder,
-        stopped,
-        image: requireNode(images, id),
-        log: log(id),
-        additions: this.#resources.additions(id),
-        assertions: isNode ? { source: takeAssertions, isPolled: true } : undefined,
-        mayComplete: !isNode && (spec.isJob === true || spec.ports.size === 0),
-        ifCompleted: spec.ifCompleted,
-        causeOfRestart: () => this.#outages.causeFor(id, log(id).tellingLine),
-        causeOfExit: () => this.#resources.causeOfExit(id),
-      };
+      const plan = this.#planPod({ infra, spec, inside, holder, image: requireNode(images, id) });
       const made = enqueue(async () => {
         signal.throwIfAborted();
         this.#pods.set(id, await Pod.make(plan, filledVolumes));
       });
+      // A mock is not a node, but its statement proxy runs in an agent too.
       const hasAgent = isNode || findRole(this.#roles, id)?.spec.protocol !== undefined;
-      await settleAll(
-        hasAgent ? [made, holder.startAgent(script, this.#createAgentConfig(id, ips))] : [made],
-      );
+      const agentStarted = hasAgent ? [holder.startAgent(script, this.#createAgentConfig(id, ips))] : [];
+      await settleAll([made, ...agentStarted]);
     });
   }
 
-  async #proxyStatements(): Promise<void> {
+  /** Adds how the pod's program is watched, and which of its exits are not crashes. */
+  #planPod(base: Pick<PodPlan, 'infra' | 'spec' | 'inside' | 'holder' | 'image'>): PodPlan {
+    const { spec, holder } = base;
+    const { id } = spec;
+    const { stopped, log } = this.#site;
+    const isNode = this.#plan.nodes.includes(id);
+    const takeAssertions: AssertionSource = (hasExited) => holder.agent.call('takeAssertions', hasExited);
+    return {
+      ...base,
+      stopped,
+      log: log(id),
+      additions: this.#resources.additions(id),
+      assertions: isNode ? { source: takeAssertions, isPolled: true } : undefined,
+      mayComplete: !isNode && (spec.isJob === true || spec.ports.size === 0),
+      ifCompleted: spec.ifCompleted,
+      causeOfRestart: () => this.#outages.causeFor(id, log(id).tellingLine),
+      causeOfExit: () => this.#resources.causeOfExit(id),
+    };
+  }
+
+  async #startStatementProxies(): Promise<void> {
     const { callers = [], services = [] } = splitApplication(this.#roles) ?? {};
-    const peers = callers.map((node) => requireNode(this.#holders, node).ip);
+    const peers = callers.map((node) => this.#holder(node).ip);
     // The proxy takes the next free port below the agent's.
     const port = this.#findFreePort(this.#findFreePort(AGENT_PORT) - 1);
     for (const node of services) {
       const wire = findRole(this.#roles, node)?.spec.protocol ?? 'bytes';
-      await requireNode(this.#holders, node).proxyStatements(wire, peers, port);
+      await this.#holder(node).proxyStatements(wire, peers, port);
     }
   }
 
-  async #closePorts(): Promise<void> {
+  async #closePortsOfBarrier(): Promise<void> {
     const ports = this.#site.findBarrier()?.closedPorts;
     if (ports === undefined) return;
     const holders = [...this.#holders].filter(([id]) =>
@@ -433,11 +436,11 @@ export class Pods implements Deployment {
     );
   }
 
-  async #countTraffic(): Promise<void> {
+  async #startCountingTraffic(): Promise<void> {
     const { nodes, abilities } = this.#plan;
-    this.#isCountingTraffic = listAbilities('link').some((ability) => abilities?.has(ability));
-    if (!this.#isCountingTraffic) return;
-    const holders = nodes.map((node) => requireNode(this.#holders, node));
+    this.#mayMissTraffic = listAbilities('link').some((ability) => abilities?.has(ability));
+    if (!this.#mayMissTraffic) return;
+    const holders = nodes.map((node) => this.#holder(node));
     const ips = holders.map(({ ip }) => ip);
     await settleAll(holders.map((holder) => holder.countTraffic(ips, this.#findFreePort(AGENT_PORT))));
   }
@@ -461,7 +464,7 @@ export class Pods implements Deployment {
     links: readonly Link[],
     work: (holder: Holder, others: readonly string[]) => Promise<void>,
   ): Promise<void> {
-    const toIp = (node: NodeId): string => requireNode(this.#holders, node).ip;
-    return forEachEnd(end, links, (node, peers) => work(requireNode(this.#holders, node), peers.map(toIp)));
+    const toIp = (node: NodeId): string => this.#holder(node).ip;
+    return forEachEnd(end, links, (node, peers) => work(this.#holder(node), peers.map(toIp)));
   }
 }

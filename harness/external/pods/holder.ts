@@ -26,7 +26,7 @@ import { mountAssertions } from './assertions.ts';
 import { findDataVolume } from './mounts.ts';
 import type { HostPort, PodSpec } from './spec.ts';
 
-const CHAIN = 'SPLITBRAIN';
+const CUT_CHAIN = 'SPLITBRAIN';
 const TRAFFIC_CHAIN = 'SPLITBRAIN-TRAFFIC';
 const BARRIER_CHAIN = 'SPLITBRAIN-BARRIER';
 
@@ -69,7 +69,7 @@ export class Holder {
   readonly #plan: HolderPlan;
   readonly #serially = oneAtATime();
   readonly #blockedSenders = new Set<string>();
-  #hasChain = false;
+  #hasCutChain = false;
   #shell: Shell | undefined;
   #agent: Agent<PodAgent> | undefined;
   #reopenPorts: (() => void) | undefined;
@@ -89,6 +89,7 @@ export class Holder {
   static #publish(plan: HolderPlan, taken: Set<HostPort>): Promise<Holder> {
     const { pod, infra } = plan;
     const ports = [...new Set(pod.ports.values())];
+    // A randomly picked port must not be one that the compose file publishes.
     const pickPort = async (): Promise<number> => {
       const port = await infra.published.pickPort();
       return pod.hostPorts?.some(({ outer }) => outer === port) === true ? pickPort() : port;
@@ -235,10 +236,10 @@ export class Holder {
   }
 
   async #applyCuts(): Promise<void> {
-    const drops = [...this.#blockedSenders].map((ip) => `-A ${CHAIN} -s ${ip} -j DROP`);
-    const jump = this.#hasChain ? [] : [`-I INPUT -j ${CHAIN}`];
-    await this.#replaceChain(CHAIN, [...jump, ...drops]);
-    this.#hasChain = true;
+    const drops = [...this.#blockedSenders].map((ip) => `-A ${CUT_CHAIN} -s ${ip} -j DROP`);
+    const jump = this.#hasCutChain ? [] : [`-I INPUT -j ${CUT_CHAIN}`];
+    await this.#replaceChain(CUT_CHAIN, [...jump, ...drops]);
+    this.#hasCutChain = true;
   }
 
   /** Replaces all rules of the chain at once, and leaves other chains alone. */
@@ -250,7 +251,8 @@ export class Holder {
   #run(script: string): Promise<string[]> {
     const { pod } = this.#plan;
     return this.#serially(async () => {
-      if (this.#shell?.ended !== false) this.#shell = new Shell(await this.container.spawn(['sh']));
+      if (this.#shell === undefined || this.#shell.ended)
+        this.#shell = new Shell(await this.container.spawn(['sh']));
       const { exitCode, output } = await this.#shell.run(script);
       if (exitCode !== 0) throw new HarnessError(`A command on the network of ${pod.id} failed: ${output}`);
       return output.split('\n').filter((line) => line !== '');
@@ -272,20 +274,19 @@ function describeHolder(
     ...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })),
     ...advertisedPorts,
   ];
-  const byPort = <T>(value: (ports: typeof mappings) => T): Record<string, T> =>
-    Object.fromEntries(
-      [...Map.groupBy(mappings, ({ inner }) => inner)].map(([inner, ports]) => [
-        `${inner}/tcp`,
-        value(ports),
-      ]),
-    );
+  const portBindings: Record<string, Docker.PortBinding[]> = {};
+  for (const { inner, outer, loopback } of mappings)
+    (portBindings[`${inner}/tcp`] ??= []).push({
+      HostIp: loopback ?? published.boundTo,
+      HostPort: String(outer),
+    });
   return {
     name: `splitbrain-${runId}.pod-${pod.id}`,
     Image: image,
     Cmd: ['sleep', 'infinity'],
     Hostname: pod.hostname ?? pod.id,
     Labels: labelsFor(runId, pod.id),
-    ExposedPorts: byPort(() => ({})),
+    ExposedPorts: Object.fromEntries(Object.keys(portBindings).map((port) => [port, {}])),
     // The aliases serve programs that query DNS directly and skip /etc/hosts.
     NetworkingConfig: {
       EndpointsConfig: { [network.name]: { IPAMConfig: { IPv4Address: ip }, Aliases: namesOf(pod) } },
@@ -299,12 +300,7 @@ function describeHolder(
         ...(pod.extraHosts ?? []),
         ...hosts.filter((host) => host !== `${pod.hostname ?? pod.id}:${ip}`),
       ],
-      PortBindings: byPort((ports) =>
-        ports.map(({ outer, loopback }) => ({
-          HostIp: loopback ?? published.boundTo,
-          HostPort: String(outer),
-        })),
-      ),
+      PortBindings: portBindings,
       ...(hasDetour && DETOUR_CONFIG),
     },
   };

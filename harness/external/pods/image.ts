@@ -152,17 +152,18 @@ async function buildFromDockerfile(
   };
   const what = `the image of ${directory}`;
   let obstacle = undefined as string | undefined;
+  const buildWithEitherBuilder = async (): Promise<void> => {
+    try {
+      await build(engine, what, context.pack(), { ...options, version: BUILDKIT }, watch);
+    } catch (error) {
+      obstacle = findBuildKitObstacle(error);
+      if (obstacle === undefined) throw error;
+      watch.progress(`${obstacle}; using its classic builder`);
+      await build(engine, what, context.pack(), options, watch);
+    }
+  };
   try {
-    await withBuildLock(name, what, watch, () =>
-      build(engine, what, context.pack(), { ...options, version: BUILDKIT }, watch).catch(
-        (error: unknown) => {
-          obstacle = findBuildKitObstacle(error);
-          if (obstacle === undefined) throw error;
-          watch.progress(`${obstacle}; using its classic builder`);
-          return build(engine, what, context.pack(), options, watch);
-        },
-      ),
-    );
+    await withBuildLock(name, what, watch, buildWithEitherBuilder);
     return name;
   } catch (error) {
     const problem = `image.build: cannot build ${dockerfile} in ${directory}`;

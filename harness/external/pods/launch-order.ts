@@ -9,7 +9,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
 import type { Site } from '../deployment.ts';
-import { type Pod, findHealthcheck } from './pod.ts';
+import type { Pod } from './pod.ts';
 
 const POLL_MS = 200;
 const PROGRESS_MS = 2000;
@@ -63,15 +63,7 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
   const listIds = (chosen: readonly Pod[]): NodeId[] => chosen.map(({ plan }) => plan.spec.id);
   for (let isFirst = true; ; isFirst = false) {
     const states = await Promise.all(jobs.map(({ program }) => program.state()));
-    for (const { plan, program } of pods) {
-      if (program.crash === undefined || program.crash.comesBack) continue;
-      const what = `${plan.spec.id} exited (${program.crash.ending}) before the test began`;
-      throw options.explain({
-        node: plan.spec.id,
-        isLate: false,
-        message: `${what}. ${plan.log.lastWords()}`,
-      });
-    }
+    for (const pod of pods) assertNoFinalCrash(pod, options);
     const now = performance.now();
     const running = listIds(jobs.filter((_, index) => states[index] !== 'down'));
     const restarting = listIds(
@@ -83,6 +75,13 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
     await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
   }
+}
+
+function assertNoFinalCrash({ plan, program: { crash } }: Pod, { explain }: LaunchOptions): void {
+  const { spec, log } = plan;
+  if (crash === undefined || crash.comesBack) return;
+  const message = `${spec.id} exited (${crash.ending}) before the test began. ${log.lastWords()}`;
+  throw explain({ node: spec.id, isLate: false, message });
 }
 
 function describeRunningJob(job: NodeId): string {
@@ -122,7 +121,7 @@ async function whyIncomplete(pod: Pod, options: LaunchOptions): Promise<string |
 
 async function whyUnhealthy(pod: Pod, options: LaunchOptions): Promise<string | undefined> {
   const { id } = pod.plan.spec;
-  const command = await findHealthcheck(pod);
+  const command = await pod.findHealthcheck();
   if (command === undefined)
     throw new UsageError(
       `another service waits for ${id} to be healthy, but ${id} has no health check; give it a \`healthcheck\``,
@@ -131,10 +130,8 @@ async function whyUnhealthy(pod: Pod, options: LaunchOptions): Promise<string | 
   return pod.check(command);
 }
 
-async function explainExit(
-  { plan: { spec, log }, program }: Pod,
-  { explain }: LaunchOptions,
-): Promise<Error> {
+async function explainExit({ plan, program }: Pod, { explain }: LaunchOptions): Promise<Error> {
+  const { spec, log } = plan;
   const ending = await program.ending();
   const message = `${spec.id} exited (${ending}) while another service waited for it. ${log.lastWords()}`;
   return explain({ node: spec.id, isLate: false, message });

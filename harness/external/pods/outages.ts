@@ -22,13 +22,14 @@ export class Outages {
     this.#now = now;
   }
 
-  /** Records that a fault on these nodes begins or ends. Both calls use the same name. */
-  note(fault: string, nodes: readonly NodeId[], isInForce: boolean): void {
-    for (const node of nodes) {
-      const faults = this.#untilMs.getOrInsertComputed(node, () => new Map());
-      if (isInForce) faults.set(fault, Infinity);
-      else if (faults.get(fault) === Infinity) faults.set(fault, this.#now() + AFTERMATH_MS);
-    }
+  begin(fault: string, node: NodeId): void {
+    this.#untilMs.getOrInsertComputed(node, () => new Map()).set(fault, Infinity);
+  }
+
+  /** Does nothing unless a fault of this name is active on the node. */
+  end(fault: string, node: NodeId): void {
+    const faults = this.#untilMs.get(node);
+    if (faults?.get(fault) === Infinity) faults.set(fault, this.#now() + AFTERMATH_MS);
   }
 
   /**

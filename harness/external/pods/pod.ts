@@ -41,15 +41,12 @@ export class Pod {
   readonly plan: PodPlan;
   readonly program: Program;
 
-  /** @param filled the shared volumes that have their files already; this pod adds its own */
+  /** @param filledVolumes the shared volumes that have their files already; this pod adds its own */
   static async make(plan: PodPlan, filledVolumes: Set<string>): Promise<Pod> {
     const { infra, spec, inside } = plan;
     try {
-      const container = await Container.make(
-        infra.engine,
-        `the container of ${spec.id}`,
-        describePodContainer(plan),
-      );
+      const options = describePodContainer(plan);
+      const container = await Container.make(infra.engine, `the container of ${spec.id}`, options);
       for (const mount of spec.mounts ?? []) {
         if (mount.type !== 'copy' || filledVolumes.has(mount.name)) continue;
         if (!isFile(mount.source)) filledVolumes.add(mount.name);
@@ -80,7 +77,22 @@ export class Pod {
   async isListening(): Promise<boolean> {
     const port = this.#firstPort;
     if (port === undefined) return (await this.program.container.state()) === 'running';
-    return !(await this.plan.holder.listeners(port)).every(isLoopback);
+    return (await this.plan.holder.listeners(port)).some((ip) => !isLoopback(ip));
+  }
+
+  /** The command of the container's health check, which may come from its image. */
+  async findHealthcheck(): Promise<string[] | undefined> {
+    const { infra, image, inside } = this.plan;
+    const { Config } = await infra.engine.ask(`inspect image ${image}`, (docker) =>
+      docker.getImage(image).inspect(),
+    );
+    const { Healthcheck, Shell = ['/bin/sh', '-c'] } = Config as {
+      Healthcheck?: { Test?: string[] };
+      Shell?: string[];
+    };
+    const [form, ...words] = inside.healthcheck?.test ?? Healthcheck?.Test ?? [];
+    if (form === 'CMD') return words;
+    return form === 'CMD-SHELL' ? [...Shell, ...words] : undefined;
   }
 
   /** Runs the health check once. Returns why it failed, or undefined if it passed. */
@@ -91,7 +103,7 @@ export class Pod {
     );
   }
 
-  /** Implements `startIntervalMs`, which only newer engines know. */
+  /** Runs the health check at `startIntervalMs` until it passes, because only newer engines know that setting. */
   async #checkEarly(): Promise<void> {
     const { inside, stopped } = this.plan;
     const { startPeriodMs = 0, startIntervalMs = START_INTERVAL_MS } = inside.healthcheck ?? {};
@@ -102,7 +114,7 @@ export class Pod {
       if (stopped.aborted) return;
       const { Running, Paused, Health } = await container.inspect();
       if (!Running || Paused || Health?.Status === 'healthy') return;
-      const command = await findHealthcheck(this);
+      const command = await this.findHealthcheck();
       if (command === undefined || (await this.check(command)) === undefined) return;
     }
   }
@@ -113,13 +125,12 @@ export class Pod {
     if (port === undefined) return undefined;
     const ips = await this.plan.holder.listeners(port);
     if (ips.length === 0) return `nothing listens on port ${port} in its container`;
-    if (!ips.every(isLoopback)) {
-      const { Health } = await this.program.container.inspect();
-      // The log is null before the first check.
-      const last = Array.isArray(Health?.Log) ? Health.Log.at(-1) : undefined;
-      return last && explainFailedCheck(last.ExitCode, last.Output);
-    }
-    return `it listens only on ${ips[0]}:${port}, which no client or peer can reach; make it listen on 0.0.0.0`;
+    if (ips.every(isLoopback))
+      return `it listens only on ${ips[0]}:${port}, which no client or peer can reach; make it listen on 0.0.0.0`;
+    const { Health } = await this.program.container.inspect();
+    // The log is null before the first check.
+    const last = Array.isArray(Health?.Log) ? Health.Log.at(-1) : undefined;
+    return last && explainFailedCheck(last.ExitCode, last.Output);
   }
 
   /** Copies the data directory, without the files that the user has supplied: they may be secret. */
@@ -139,22 +150,6 @@ export class Pod {
   }
 }
 
-/** The command of the container's health check, which may come from its image. */
-export async function findHealthcheck({
-  plan: { infra, image, inside },
-}: Pod): Promise<string[] | undefined> {
-  const { Config } = await infra.engine.ask(`inspect image ${image}`, (docker) =>
-    docker.getImage(image).inspect(),
-  );
-  const { Healthcheck, Shell = ['/bin/sh', '-c'] } = Config as {
-    Healthcheck?: { Test?: string[] };
-    Shell?: string[];
-  };
-  const [form, ...words] = inside.healthcheck?.test ?? Healthcheck?.Test ?? [];
-  if (form === 'CMD') return words;
-  return form === 'CMD-SHELL' ? [...Shell, ...words] : undefined;
-}
-
 function explainFailedCheck(exitCode: number, output: string): string | undefined {
   if (exitCode === 0) return undefined;
   const tail = output.trim().slice(-200);
@@ -164,11 +159,11 @@ function explainFailedCheck(exitCode: number, output: string): string | undefine
 function describePodContainer(plan: PodPlan): Docker.ContainerCreateOptions {
   const { runId } = plan.infra;
   const { mounts, env } = plan.additions;
-  const additions = plan.assertions && {
+  const withAssertions = plan.assertions && {
     mounts: [...mounts, mountAssertions(runId)],
     env: { ...env, [SDK_OUTPUT]: locateAssertions(plan.spec.id) },
   };
-  const options = describeContainer({ ...plan, runId, additions: additions ?? plan.additions });
+  const options = describeContainer({ ...plan, runId, additions: withAssertions ?? plan.additions });
   return {
     ...options,
     HostConfig: { ...options.HostConfig, NetworkMode: `container:${plan.holder.container.id}` },

@@ -76,7 +76,7 @@ export class Program {
 
   /** Watches a container that is already running, and logs its output from the beginning. */
   adopt(): Promise<void> {
-    return this.#serially(() => this.#startAndFollow(true));
+    return this.#serially(() => this.#startAndFollow({ isRunning: true }));
   }
 
   kill(): Promise<void> {
@@ -154,12 +154,12 @@ export class Program {
     if (this.#isRestartDue && !this.#options.stopped.aborted) await this.#startAndFollow();
   }
 
-  async #startAndFollow(isRunning = false): Promise<void> {
+  async #startAndFollow({ isRunning = false } = {}): Promise<void> {
     const { log, tty, assertions, stopped, onStart } = this.#options;
     this.#isKilled = false;
     this.#isRestartDue = false;
     const { drained } = await this.container.ask('follow', (container) =>
-      follow(container, log, tty, isRunning),
+      follow(container, log, { tty, includesPastOutput: isRunning }),
     );
     log.started();
     if (!isRunning) await this.container.start();
@@ -213,8 +213,7 @@ export class Program {
 async function follow(
   container: Docker.Container,
   log: OutputLog,
-  tty: boolean,
-  includesPastOutput: boolean,
+  { tty, includesPastOutput }: { tty: boolean; includesPastOutput: boolean },
 ): Promise<{ drained: Promise<unknown> }> {
   // dockerode's `attach` repeats its options in the body, which Podman passes on as the program's input.
   const { modem } = container as { modem: Docker['modem'] };

@@ -124,17 +124,18 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
 
   async start(): Promise<void> {
     const [{ name, program }] = this.#roles;
-    if (name === '' && 'command' in program)
+    const isPlainService = name === '';
+    if (isPlainService && 'command' in program)
       this.#plan.progress(`${program.command} for each node, a proxy in front of every port`);
     const members = this.#roles.flatMap((role) => role.nodes.map((id) => ({ id, role })));
     const containers = await this.#containers.prepare(this.#roles);
     for (const { id, role } of members)
-      await this.#add(containers.get(id) ?? this.#createNode(id, role), role);
+      await this.#addMember(containers.get(id) ?? this.#createNode(id, role), role);
     await this.#pings.open();
     await this.tracer?.open();
     this.#fileGuardScript = await this.#plan.prepareFileGuard?.();
     for (const { id, role } of members) await this.#openStatementProxy(this.member(id), role);
-    for (const { id, role } of members) await this.#prepare(this.member(id), role);
+    for (const { id, role } of members) await this.#configure(this.member(id), role);
     await settleAll(this.#allMembers.map((node) => this.#site.launch(node.id, () => node.start())));
   }
 
@@ -234,7 +235,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     return node;
   }
 
-  async #add(node: Member, { spec }: LocalRole): Promise<void> {
+  async #addMember(node: Member, { spec }: LocalRole): Promise<void> {
     const { id } = node;
     this.members.set(id, node);
     await node.reservePorts(portNames(spec));
@@ -244,13 +245,16 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#addresses.set(id, { reach, advertised: await this.#openProxies(this.#plan.nodes, node) });
   }
 
-  async #prepare(node: Member, role: LocalRole): Promise<void> {
+  async #configure(node: Member, role: LocalRole): Promise<void> {
     const peers = await this.#listPeers(node.id);
     if (node instanceof ContainerMember) return node.make(peers);
     const ownPlacement = { data: node.disk.path, config: node.config, listen: this.addresses(node.id).reach };
     this.#placed.set(node.id, { role, placement: { ...peers, ...ownPlacement } });
     this.#install(node.id, FIRST_STAGE);
-    if (!isBehindBarrier(role.spec)) return;
+    if (isBehindBarrier(role.spec)) this.#putBehindBarrier(node, role, peers);
+  }
+
+  #putBehindBarrier(node: ServiceNode, role: LocalRole, peers: Pick<Placement, 'roles'>): void {
     const guardsFiles = this.#plan.prepareFileGuard !== undefined && !isBystander(role.spec);
     const program = { node: node.id, directory: node.config };
     const isInstance = role.spec.protocol === undefined;
@@ -260,7 +264,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
       this.#site.findBarrier()?.enclose(start, { ...enclosed, ownPorts: this.#listOwnPorts(peers) });
   }
 
-  /** A connection to any other port passes a relay of the barrier, where a census could not follow it. */
+  /** The ports that skip the barrier's relay, which would hide from census.ts which node has opened a connection. */
   #listOwnPorts(peers: Pick<Placement, 'roles'>): number[] {
     const direct = this.#allMembers.flatMap((node) => [...node.ports.values()].map(({ port }) => port));
     const specs = this.#roles.map(({ spec }) => spec);
@@ -289,27 +293,20 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
       const reserved = await reservePort();
       this.#entrances.set(linkName({ from, to }), reserved);
       if (node instanceof TestcontainerNode) node.addresses.push(`${LOOPBACK}:${reserved.port}`);
-      entrances.push({
-        host: LOOPBACK,
-        port: reserved.port,
-        identify: () => from,
-        ...this.links.attach(from, to),
-      });
+      const link = this.links.attach(from, to);
+      entrances.push({ host: LOOPBACK, port: reserved.port, identify: () => from, ...link });
     }
     if (proxyPort !== undefined)
       entrances.push({ host: LOOPBACK, port: proxyPort, identify: () => this.entries[0] });
     const [{ port }] = ports.values();
-    const proxy = new StatementProxy(
-      protocol,
-      { host: LOOPBACK, port },
-      entrances,
-      `${this.#plan.seed}/${to}`,
-    );
-    proxy.createLoginFilter = filterLogins?.({ host: LOOPBACK, port });
+    const server = { host: LOOPBACK, port };
+    const proxy = new StatementProxy(protocol, server, entrances, `${this.#plan.seed}/${to}`);
+    proxy.createLoginFilter = filterLogins?.(server);
     this.#statementProxies.set(to, proxy);
     await proxy.open();
   }
 
+  /** Gives the node an address for each port of each peer. A database's first port leads to its statement proxy. */
   async #listPeers(id: NodeId): Promise<ReturnType<typeof listPeers>> {
     const reach = new Map<NodeId, Addresses>();
     for (const { nodes, spec } of this.#roles)
@@ -319,10 +316,8 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
           ? this.addresses(peer).advertised
           : await this.#openProxies([id], this.member(peer));
         const entrance = this.#entrances.get(linkName({ from: id, to: peer }));
-        reach.set(peer, {
-          ...addresses,
-          ...(entrance && { [portNames(spec)[0]]: `${LOOPBACK}:${entrance.port}` }),
-        });
+        const firstPort = entrance && { [portNames(spec)[0]]: `${LOOPBACK}:${entrance.port}` };
+        reach.set(peer, { ...addresses, ...firstPort });
       }
     return listPeers(this.#roles, id, (peer) => requireNode(reach, peer));
   }

@@ -15,7 +15,7 @@ import { createRandom } from '../../base/random.ts';
 import { connectionName, type Census } from './census.ts';
 
 /** The members of a replica set tell a driver their own addresses, and it leaves the one that it was given. */
-const MONGODB = 'MongoDB needs `directConnection=true`';
+const MONGODB_HINT = 'MongoDB needs `directConnection=true`';
 const USE_OTHER_RUNTIME = 'use --runtime docker or sim';
 const USE_REACH = `list every port in \`ports\` and give peers only \`reach\`, or ${USE_OTHER_RUNTIME}`;
 
@@ -34,7 +34,7 @@ export class ProxyNetwork {
   #lastLookup = Promise.resolve();
   #nextLookup: Promise<void> | undefined;
   /** Whether a connection has passed a link. One that closed before a census found its dialler counts too. */
-  #hasCarried = false;
+  #hasCarriedTraffic = false;
   /** A node that has bound a UDP socket to the port of a proxy. */
   #udpUser: NodeId | undefined;
 
@@ -49,13 +49,13 @@ export class ProxyNetwork {
     const bypass = [...this.#bypasses.values()].at(0);
     if (bypass !== undefined) {
       const seen = `${bypass.from} connected to port ${bypass.port} of ${bypass.to} directly, bypassing the proxy`;
-      return { why: `${seen} that injects network faults; ${USE_REACH} (${MONGODB})`, isBypassed: true };
+      return { why: `${seen} that injects network faults; ${USE_REACH} (${MONGODB_HINT})`, isBypassed: true };
     }
     if (this.#udpUser !== undefined) {
       const seen = `${this.#udpUser} receives UDP at its \`reach\` address, and the proxies carry only TCP`;
       return { why: `${seen}; ${USE_OTHER_RUNTIME}`, isBypassed: true };
     }
-    if (this.#hasCarried || [...this.#unidentified.keys()].some(({ gates }) => gates.length > 0))
+    if (this.#hasCarriedTraffic || [...this.#unidentified.keys()].some(({ gates }) => gates.length > 0))
       return undefined;
     return {
       why: `no node connected to the \`reach\` address of another over TCP, so the fault met no traffic; ${USE_REACH}`,
@@ -146,15 +146,16 @@ export class ProxyNetwork {
     this.#nextLookup ??= this.#lastLookup.then(async () => {
       this.#nextLookup = undefined;
       const fresh = [...this.#unidentified].filter(([, { wasSought }]) => !wasSought);
-      await this.#lookUp(false);
-      if (fresh.some(([relay]) => this.#unidentified.has(relay))) await this.#lookUp(true);
+      await this.#lookUp({ everywhere: false });
+      if (fresh.some(([relay]) => this.#unidentified.has(relay))) await this.#lookUp({ everywhere: true });
       for (const [, connection] of fresh) connection.wasSought = true;
     });
     this.#lastLookup = this.#nextLookup;
     return this.#nextLookup;
   }
 
-  async #lookUp(everywhere: boolean): Promise<void> {
+  /** Takes one census: of the nodes and the harness, or with `everywhere`, of all processes of this machine. */
+  async #lookUp({ everywhere }: { everywhere: boolean }): Promise<void> {
     const sought = [...this.#unidentified];
     // If the census fails, the connections keep all their gates.
     const census = await this.#takeCensus(everywhere).catch(() => undefined);
@@ -174,7 +175,7 @@ export class ProxyNetwork {
   /** Call when the connection's route is final. That of a client, or of a node to itself, has no gates. */
   #markIdentified(relay: Relay): void {
     this.#unidentified.delete(relay);
-    this.#hasCarried ||= relay.gates.length > 0;
+    this.#hasCarriedTraffic ||= relay.gates.length > 0;
   }
 
   #route(diallers: readonly NodeId[], node: NodeId): Route {

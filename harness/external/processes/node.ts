@@ -39,7 +39,7 @@ export interface Program {
 export class ServiceNode extends LocalNode {
   readonly config: string;
   readonly disk: NodeDirectory;
-  /** Changes how the program is started. */
+  /** Set by the deployment: wraps each start of the program in the barrier, if the run has one. */
   enclose: ((start: ProcessStart) => ProcessStart | undefined) | undefined;
   #program: Program;
   readonly #marks: RunMarks;
@@ -99,7 +99,8 @@ export class ServiceNode extends LocalNode {
       ...this.#launch?.env,
       [SDK_OUTPUT]: assertions.path,
     };
-    if (this.process === undefined) this.#program.prepareData?.(env, user);
+    const isFirstStart = this.process === undefined;
+    if (isFirstStart) this.#program.prepareData?.(env, user);
     const start = { command, args: this.#launch?.args ?? [], env, user };
     const incarnation = new NodeProcess({
       ...(this.enclose?.(start) ?? start),
@@ -167,8 +168,8 @@ export class ServiceNode extends LocalNode {
   async #awaitPorts(): Promise<void> {
     const deadline = performance.now() + PORT_MS_MAX;
     for (const [name, { port }] of this.ports) {
-      const isOver = async (): Promise<boolean> => (await isPortFree(port)) || this.#site.stopped.aborted;
-      if (await eventually(isOver, { withinMs: deadline - performance.now(), everyMs: POLL_MS })) continue;
+      const canGoOn = async (): Promise<boolean> => (await isPortFree(port)) || this.#site.stopped.aborted;
+      if (await eventually(canGoOn, { withinMs: deadline - performance.now(), everyMs: POLL_MS })) continue;
       throw new HarnessError(
         `${this.id} cannot listen: another program has held its port ${port} (${name}) for ${PORT_MS_MAX} ms. ` +
           `Find it with 'lsof -i :${port}', stop it, and run again.`,

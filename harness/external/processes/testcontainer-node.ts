@@ -34,7 +34,7 @@ export class TestcontainerNode extends ContainerMember {
   protected innerPort = 0;
   readonly #spec: Testcontainer;
   readonly #relay = new TcpProxy<Relay>();
-  #published: number | undefined;
+  #publishedPort: number | undefined;
   #dataLossReason: string | undefined;
 
   constructor(id: NodeId, run: EngineRun, site: Site, spec: Testcontainer) {
@@ -49,7 +49,7 @@ export class TestcontainerNode extends ContainerMember {
     const started = await startTestcontainer(this.#spec, run.engine.endpoint, labelsFor(run.id, id), field);
     const container = new Container(run.engine, started.getId(), `the container of ${id}`);
     const details = await container.ask('inspect', (made) => made.inspect()).catch(ifMissing);
-    // In either case, the removal by label has missed the container, or would miss it.
+    // The run's cleanup would miss a container in another engine, or one that started after the cluster stopped.
     if (details === undefined || site.stopped.aborted) await started.stop();
     site.stopped.throwIfAborted();
     if (details === undefined)
@@ -66,13 +66,13 @@ export class TestcontainerNode extends ContainerMember {
     for (const known of this.addresses) CREDENTIALS.set(known, credentials);
     this.watch(container);
     await this.program.adopt();
-    await this.#findPublishedPort();
+    await this.#refreshPublishedPort();
     await this.#relay.listen((inbound) => {
       const relay = new Relay(inbound, { forth: [], back: [] });
-      relay.open(this.isDown ? undefined : this.#published);
+      relay.open(this.isDown ? undefined : this.#publishedPort);
       return relay;
     }, port);
-    this.#dataLossReason = await findVolatility(details, DATABASES[this.#spec.protocol ?? 'bytes'], address);
+    this.#dataLossReason = await explainDataLoss(details, DATABASES[this.#spec.protocol ?? 'bytes'], address);
   }
 
   async start(): Promise<void> {
@@ -80,9 +80,9 @@ export class TestcontainerNode extends ContainerMember {
     if (this.#dataLossReason !== undefined)
       this.notes.add(`${this.id} was restarted, ${this.#dataLossReason}.`);
     // Another container may have the old port by now.
-    this.#published = undefined;
+    this.#publishedPort = undefined;
     await this.program.start();
-    await this.#findPublishedPort();
+    await this.#refreshPublishedPort();
   }
 
   override async hint(): Promise<string | undefined> {
@@ -109,7 +109,7 @@ export class TestcontainerNode extends ContainerMember {
     return this.program.container.ask('inspect', (container) => container.inspect());
   }
 
-  async #findPublishedPort(): Promise<void> {
+  async #refreshPublishedPort(): Promise<void> {
     const readPort = async (): Promise<number | undefined> => {
       const ports: Partial<Record<string, Docker.PortBinding[] | null>> = {
         ...(await this.#inspect()).NetworkSettings.Ports,
@@ -118,7 +118,7 @@ export class TestcontainerNode extends ContainerMember {
       const binding = ports[`${this.innerPort}/tcp`]?.find(({ HostIp }) => HostIp !== '::');
       return binding && Number(binding.HostPort);
     };
-    this.#published = await poll(readPort, (port) => port !== undefined || this.isDown, PUBLISHING);
+    this.#publishedPort = await poll(readPort, (port) => port !== undefined || this.isDown, PUBLISHING);
   }
 }
 
@@ -130,7 +130,7 @@ function choosePort(
   const bound = Object.keys({ ...(HostConfig.PortBindings as object) });
   // Before version 11, testcontainers leaves out the `/tcp`.
   const exposed = bound.filter((port) => !port.endsWith('/udp')).map((port) => Number.parseInt(port, 10));
-  const fitting = exposed.filter((port) => port === (wanted ?? port));
+  const fitting = exposed.filter((port) => wanted === undefined || port === wanted);
   if (fitting.length === 1) return fitting[0];
   throw new UsageError(
     fitting.length === 0
@@ -140,8 +140,8 @@ function choosePort(
   );
 }
 
-/** A tmpfs and a server without a log are common in tests, and would make the application seem to lose writes. */
-async function findVolatility(
+/** Why a restart would lose data. Tests often use a tmpfs or turn durability off, which is not a bug. */
+async function explainDataLoss(
   { HostConfig }: Docker.ContainerInspectInfo,
   database: DatabaseKind,
   address: string,

@@ -100,14 +100,14 @@ describe('the end of a program', () => {
     const outages = new Outages(pods, () => nowMs);
     const explained = (said = 'Error: connect ECONNREFUSED') =>
       pods.map(({ id }) => id).filter((id) => outages.causeFor(id, said) !== undefined);
-    outages.note('paused', ['db'], false);
+    outages.end('paused', 'db');
     assert.deepEqual(explained(), [], 'the healing of a fault that never was');
-    for (const fault of ['down', 'cut']) outages.note(fault, ['db'], true);
-    outages.note('cut', ['db'], false);
+    for (const fault of ['down', 'cut']) outages.begin(fault, 'db');
+    outages.end('cut', 'db');
     nowMs += 60_000;
     assert.deepEqual(explained(), ['api', 'proxy']);
     assert.deepEqual(explained('TypeError: x is not a function'), []);
-    outages.note('down', ['db'], false);
+    outages.end('down', 'db');
     nowMs += 9000;
     assert.deepEqual(explained(), ['api', 'proxy']);
     nowMs += 2000;
