@@ -11,15 +11,15 @@ import type { Application } from '../../cluster/application.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { ChangeLog } from '../../external/change-log.ts';
 import type { DataInvariant } from '../../invariants/external/invariant.ts';
+import { Invariants } from '../../invariants/races/check.ts';
 import type { ObservedTrial, Violation } from '../observation/observation.ts';
-import type { ClassifiedStatement, ObservedStatement } from '../observation/statement.ts';
+import type { ClassifiedStatement } from '../observation/statement.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import { lengthenLags } from '../profile/lags.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { Background } from './background.ts';
 import { Classifier } from './classifier.ts';
 import { FileWriters } from './file-writers.ts';
-import { Invariants } from '../../invariants/races/check.ts';
 import { LeakWatch } from './leak-watch.ts';
 import { mayBeRedelivered } from './redelivery.ts';
 import { type Redirect, type Success, checkRedirect } from './response.ts';
@@ -33,20 +33,14 @@ import { type ExtraWaits, createWatchOptions } from './watch-options.ts';
 
 /** How often a trial is run before its background work counts as never ending. Each try waits longer for that work. */
 const LATE_WORK_TRIES_MAX = 3;
-/** After a longer pause since the last undo, the undo is repeated, because it restores expired Redis keys. */
+/** Redis keys of the starting state may expire between trials. If the last undo is older than this, it is repeated. */
 const UNDO_AGE_MAX_MS = 250;
-
-/** The advice for a request that gives different results in equal trials. */
-export const UNREPEATABLE_RUN_CAUSES =
-  'The usual causes are background work, and files or other stores that splitbrain cannot take back';
-const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock that responds only once';
 
 /** The application did not start again. The session can run no further trial, but earlier findings remain valid. */
 export class FailedRestart extends HarnessError {}
 
 /** A request has left a transaction open. Each further trial of that request would use up another pooled connection. */
 export class LeakedTransaction extends Error {
-  /** The trial that has leaked, and how it was run. */
   readonly run: { readonly schedule: TrialPlan; readonly precautions: Precautions; readonly trial: Trial };
 
   constructor(run: LeakedTransaction['run']) {
@@ -83,7 +77,10 @@ interface EnteredState extends Baseline {
   readonly state: StartingState;
 }
 
-type SendRequests = () => Promise<TrialRecord>;
+interface EndedTrial extends TrialRecord, Pick<Trial, 'span'> {
+  /** Whether an instance has exited by itself. */
+  readonly hasExited: boolean;
+}
 
 export class AppSession implements RunningApp {
   readonly cluster: Cluster;
@@ -98,11 +95,10 @@ export class AppSession implements RunningApp {
   readonly isInTests: boolean;
   readonly background: Background;
   readonly fileWriters: FileWriters;
-  /** Whether a leaked transaction has used up a connection of the tests' process. The tests must then run again. */
-  hasLeakedInTests = false;
   readonly #checkTime: () => void;
   readonly #invariants: Invariants;
   #entered: EnteredState | undefined;
+  #hasLeaked = false;
   /** Whether no request has run since the instances were restarted. */
   #isFreshlyRestarted = false;
   /** When the last undo ended, by `performance.now()`. */
@@ -143,16 +139,9 @@ export class AppSession implements RunningApp {
     return new AppSession(cluster, log, openedMs, options);
   }
 
-  /**
-   * Builds the message for requests that give different results in equal trials, including the usual causes.
-   *
-   * @param subject the message's first words, such as "pay does not repeat"
-   */
-  explainUnrepeated(subject: string, difference?: string): string {
-    const detail = difference === undefined ? '' : `: ${difference}`;
-    return this.isInTests
-      ? `${subject}${detail}. ${CAUSES_IN_TESTS}`
-      : `${subject}, even after a restart${detail}. ${UNREPEATABLE_RUN_CAUSES}`;
+  /** Whether a leaked transaction has used up a connection of the tests' process. The tests must then run again. */
+  get hasLeakedInTests(): boolean {
+    return this.isInTests && this.#hasLeaked;
   }
 
   async close(): Promise<void> {
@@ -172,7 +161,6 @@ export class AppSession implements RunningApp {
     return this.#entered.violations;
   }
 
-  /** Restores the data of the current starting state. */
   async undo(): Promise<void> {
     await this.log.undo(this.#current.state.start);
     this.#lastUndoMs = performance.now();
@@ -185,6 +173,7 @@ export class AppSession implements RunningApp {
     await settleAll(instances.map((instance) => this.cluster.kill(instance)));
     if (this.isInTests && this.traffic.hasUncommitted)
       await this.application.resetConnections(this.system.entries[0]);
+    // The instances may load data into their caches as they start, so they must find the starting state.
     await this.undo();
     await this.fileWriters.whileStarting(instances, async () => {
       await this.#start(instances);
@@ -247,17 +236,36 @@ export class AppSession implements RunningApp {
 
   /** Sends the requests, reads what they have changed, and restores the starting state. */
   async #runOnce(requests: readonly string[], plan: TrialPlan, precautions: Precautions): Promise<Trial> {
-    const { profile } = this;
-    const { start, source } = this.#current.state;
-    const sendRequests = this.#createSender(requests, plan, precautions);
+    const { state } = this.#current;
+    const functions = requests.map((name) => state.requests[name]);
+    const watchOptions = createWatchOptions(requests, plan, precautions, this.profile);
+    const sendRequests = (): Promise<TrialRecord> =>
+      new TrialRunner(this, plan, functions, watchOptions).run();
     await this.log.skipIds(plan.skips ?? []);
     const begunMs = Date.now();
     const record = await sendRequests();
-    const endedMs = Date.now();
-    const { responses, ...recordWithoutResponses } = record;
-    if (requests.length === 1) inspectSingleRequest(requests[0], plan, record, profile);
+    const span = [begunMs, Date.now()] as const;
+    if (requests.length === 1) inspectSingleRequest(requests[0], plan, record, this.profile);
+    const hasExited = await hasInstanceExited(this, plan, record.responses);
+    const trial = await this.#readResults(requests, plan, { ...record, span, hasExited });
 
-    const hasExited = await hasInstanceExited(this, plan, responses);
+    // A request that is still working would disturb the next trial, and its locks would block the undo.
+    const mayStillWork = record.isStuck || record.hasTimedOut;
+    const isDamaged = mayStillWork || hasExited || record.hasLostWorker;
+    const repeatTrial = (): Promise<TrialRecord> => this.undo().then(sendRequests);
+    const leaks = await this.leakWatch.findLeaks(record, isDamaged ? undefined : repeatTrial);
+    if (leaks.length > 0) this.#hasLeaked = true;
+    if (isDamaged || leaks.length > 0) await this.restart();
+    else await this.undo();
+    return { ...trial, leaks };
+  }
+
+  /** Reads the data that a trial has left, and checks the invariants and the workers. It must come before the undo. */
+  async #readResults(requests: readonly string[], plan: TrialPlan, ended: EndedTrial): Promise<Trial> {
+    const { profile } = this;
+    const { start, source } = this.#current.state;
+    const { responses, hasExited, ...record } = ended;
+    const [, endedMs] = record.span;
     const changes = await this.log.read(start);
     const ids = this.log.listIds(start);
     const awaitsRedelivery =
@@ -268,13 +276,11 @@ export class AppSession implements RunningApp {
       responses,
       awaitsRedelivery,
     });
-
-    const mayHaveStopped = record.hasLostWorker && plan.fault !== undefined && !hasExited;
-    const hasLostAllWorkers = mayHaveStopped && (await haveAllWorkersStopped(this, requests));
-    const leaks = await this.#findLeaksAndRestore(record, { hasExited, sendRequests });
+    // A worker that exits is started again in production. One that lives on without polling is not.
+    const mayHaveStoppedPolling = record.hasLostWorker && plan.fault !== undefined && !hasExited;
+    const hasLostAllWorkers = mayHaveStoppedPolling && (await haveAllWorkersStopped(this, requests));
     return {
-      ...recordWithoutResponses,
-      leaks,
+      ...record,
       requests,
       source,
       outcomes: responses.map((response, index) =>
@@ -284,38 +290,12 @@ export class AppSession implements RunningApp {
       redirects: responses.map(({ redirect }) => redirect),
       changes,
       ids,
-      span: [begunMs, endedMs],
       violations,
       awaitsRedelivery,
       hasLostAllWorkers,
       hasClaimedJob: record.unfinishedJob?.state === 'claimed',
       hasCrashed: hasExited || record.hasRebooted,
     };
-  }
-
-  /** Returns a function that sends the trial's requests. The search for leaked transactions may call it again. */
-  #createSender(requests: readonly string[], plan: TrialPlan, precautions: Precautions): SendRequests {
-    const functions = requests.map((name) => this.#current.state.requests[name]);
-    const options = createWatchOptions(requests, plan, precautions, this.profile);
-    return () => new TrialRunner(this, plan, functions, options).run();
-  }
-
-  /**
-   * Returns the first statement of each transaction that the trial has leaked. Afterwards, the data is in the starting
-   * state again, and damaged instances have been restarted.
-   */
-  async #findLeaksAndRestore(
-    record: TrialRecord,
-    { hasExited, sendRequests }: { hasExited: boolean; sendRequests: SendRequests },
-  ): Promise<ObservedStatement[]> {
-    // A request that is still working would disturb the next trial, and its locks would block the undo.
-    const mayStillWork = record.isStuck || record.hasTimedOut;
-    const isDamaged = mayStillWork || hasExited || record.hasLostWorker;
-    const repeatTrial: SendRequests = () => this.undo().then(sendRequests);
-    const leaks = await this.leakWatch.findLeaks(record, isDamaged ? undefined : repeatTrial);
-    if (leaks.length > 0) this.hasLeakedInTests = this.isInTests;
-    await (isDamaged || leaks.length > 0 ? this.restart() : this.undo());
-    return leaks;
   }
 
   /** Whether statements have come since the end of the last trial. */

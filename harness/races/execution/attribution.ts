@@ -144,7 +144,8 @@ class OwnerTracker {
     const isJob = this.#isJob(group, position);
     if (!isJob || isSerial) return { by: position, isJob };
 
-    // Where work overlaps, a job may run in the turn of the other request, so better clues come first.
+    // Where work overlaps, a job may run in the turn of the other request, so better clues come first. The claim is
+    // crossed off even if the breakpoint decides, or a later claim would be attributed to the same job.
     const claimedPosition = claim === undefined ? undefined : this.#takeExpectedClaim(claim);
     // The breakpoint, at which the trial pauses a job or injects a fault, is set for the first request.
     if (group.some(({ isAtBreakpoint }) => isAtBreakpoint)) return { by: order[0], isJob };

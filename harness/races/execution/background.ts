@@ -1,8 +1,7 @@
 /**
  * Waits for the work that an application does by itself, so that none of it falls into a trial: after its start, on
  * timers, or for requests that have set up data. Once `watchIdle` has learned the idle traffic, the application counts
- * as silent if it sends nothing else. Work that keeps coming beside that traffic is taken for a scheduler, such as
- * cron.
+ * as silent if it sends nothing else. Work that keeps coming beside that traffic is taken for a scheduler like cron.
  */
 import type { Reading } from '../../history/external/statement.ts';
 import { now } from '../observation/statement.ts';

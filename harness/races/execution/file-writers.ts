@@ -2,6 +2,7 @@
  * Tracks the recorded routes that change files or SQLite. An undo cannot restore those, so such a route gets no further
  * copies, and the search cannot pass. The `FileWatch` of project/files reports the changes, and stops those of copies.
  *
+ * The watch's phase says whether it is `reporting` changes, is `stopping` them, or does neither (`none`).
  * Only the preload script can tell which copy has made a change. Other changes are attributed to the latest requests.
  */
 import { fromHere } from '../../base/shell.ts';
@@ -40,7 +41,7 @@ async function explainMissingGuard(watch: FileWatch | undefined): Promise<string
 
 export class FileWriters {
   /** Why each route gets no copies. */
-  readonly reasons = new Map<string, string>();
+  readonly exclusionReasons = new Map<string, string>();
   readonly #routesByRequest = new Map<string, string>();
   readonly #scanCountsByRoute = new Map<string, number>();
   #watch: FileWatch | undefined;
@@ -56,7 +57,7 @@ export class FileWriters {
   }
 
   /** Call it for each start of the application. Without a watch, nothing is guarded. */
-  use(watch: FileWatch | undefined): void {
+  setWatch(watch: FileWatch | undefined): void {
     this.#processReports();
     this.#watch = watch;
     this.#latestRoutes = [];
@@ -72,10 +73,10 @@ export class FileWriters {
     return this.#routesByRequest.get(request) ?? toRouteName(request);
   }
 
-  readonly has = (request: string): boolean => this.reasons.has(this.toRoute(request));
+  readonly isExcluded = (request: string): boolean => this.exclusionReasons.has(this.toRoute(request));
 
   /** Does the work that records one request, and notes what the request changes. */
-  async observe<Recorded extends { readonly name: string; readonly mayWrite: boolean }>(
+  async whileRecording<Recorded extends { readonly name: string; readonly mayWrite: boolean }>(
     record: () => Promise<Recorded>,
   ): Promise<Recorded> {
     const watch = this.#watch;
@@ -93,10 +94,10 @@ export class FileWriters {
   }
 
   /**
-   * Does work that sends copies. If the work throws, the guards stay on, because a copy may still be running. With
-   * `isLast`, they stay on in any case, because no test needs the application afterwards.
+   * Stops changes to files during the work. If the work throws, that stays so, because a copy may still be running.
+   * With `isLast`, it stays so in any case, because no test needs the application afterwards.
    */
-  async guard(work: () => Promise<void>, { isLast = false } = {}): Promise<void> {
+  async whileSendingCopies(work: () => Promise<void>, { isLast = false } = {}): Promise<void> {
     const watch = this.#watch;
     this.#missingGuardReason = await explainMissingGuard(watch);
     watch?.setPhase('stopping');
@@ -137,7 +138,7 @@ export class FileWriters {
 
   #scanProject(route: string, scanForChange: () => string | undefined): void {
     const count = this.#scanCountsByRoute.get(route) ?? 0;
-    if (count === SCANS_PER_ROUTE_MAX || this.reasons.has(route)) return;
+    if (count === SCANS_PER_ROUTE_MAX || this.exclusionReasons.has(route)) return;
     this.#scanCountsByRoute.set(route, count + 1);
     const path = scanForChange();
     if (path !== undefined) this.#exclude([route], REASONS.changedByOriginal(fromHere(path)));
@@ -145,15 +146,18 @@ export class FileWriters {
 
   /** Takes the watch's new reports, and returns the routes to which their changes are attributed. */
   #processReports(): string[] {
-    return (this.#watch?.takeReports() ?? []).flatMap(({ path, isStopped, routes = this.#latestRoutes }) => {
+    const blamedRoutes: string[] = [];
+    for (const { path, isStopped, routes = this.#latestRoutes } of this.#watch?.takeReports() ?? []) {
       if (isStopped) this.#lastStopMs = performance.now();
       const explain = isStopped ? REASONS.stoppedCopy : REASONS.changedByOriginal;
       this.#exclude(routes, explain(fromHere(path)));
-      return routes;
-    });
+      blamedRoutes.push(...routes);
+    }
+    return blamedRoutes;
   }
 
   #exclude(routes: readonly string[], reason: string): void {
-    for (const route of routes) if (!this.reasons.has(route)) this.reasons.set(route, reason);
+    for (const route of routes)
+      if (!this.exclusionReasons.has(route)) this.exclusionReasons.set(route, reason);
   }
 }

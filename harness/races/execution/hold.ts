@@ -2,6 +2,7 @@
  * Runs the competing work while one request of a trial is held: the other request of the pair, or else the jobs that
  * have been enqueued so far. The hold lasts until that work is over, or has to wait for the held request.
  */
+import { otherPosition } from '../judge/evidence.ts';
 import { type SentStatement, now, toStatementKey } from '../observation/statement.ts';
 import type { JobWatch } from './job-watch.ts';
 import { findBlocked, isSpinning } from './lock-waits.ts';
@@ -78,15 +79,11 @@ export class Hold {
   async #runJobs(): Promise<BreakpointResult> {
     const { traffic } = this.#app;
     // Even in a trial of one request, the jobs run under the other position, to keep them apart from the held work.
-    const otherPosition = 1 - this.#heldPosition;
-    traffic.turn = otherPosition;
-    const phase = {
-      requests: this.#listRequestsWithDueJobs(),
-      turn: otherPosition,
-      sinceMs: now(),
-      heldInstance: traffic.atBreakpoint?.from,
-    };
-    await this.#waitUntilDoneOrBlocked(otherPosition, () => this.#jobWatch.isOver(phase));
+    const turn = otherPosition(this.#heldPosition);
+    traffic.turn = turn;
+    const heldInstance = traffic.atBreakpoint?.from;
+    const phase = { requests: this.#listRequestsWithDueJobs(), turn, sinceMs: now(), heldInstance };
+    await this.#waitUntilDoneOrBlocked(turn, () => this.#jobWatch.isOver(phase));
     traffic.turn = this.#heldPosition;
     return 'reached';
   }
@@ -106,8 +103,8 @@ export class Hold {
     const begunMs = performance.now();
     requests.begin(position);
     const silenceMs = this.#findWaitingSilenceMs();
-    const seemsToWait = (): boolean =>
-      this.#isBehindHeldStatement(position) || traffic.isQuiet(silenceMs, begunMs, position);
+    const isSilent = (): boolean => traffic.isQuiet(silenceMs, begunMs, position);
+    const seemsToWait = (): boolean => this.#isBehindHeldStatement(position) || isSilent();
     await this.#waitUntilDoneOrBlocked(position, () =>
       requests.isRunning(position) ? seemsToWait() : this.#waits.hasFinishedWithJobs(position),
     );
@@ -117,14 +114,12 @@ export class Hold {
       return 'reached';
     }
     const mayShareProcess = this.#sharesInstance(position) || this.#app.profile.data.ignoresInstance;
-    this.hasWaitedInProcess =
-      mayShareProcess &&
-      !this.#isBehindHeldStatement(position) &&
-      traffic.isQuiet(silenceMs, begunMs, position);
+    const isBehindHeldStatement = this.#isBehindHeldStatement(position);
+    this.hasWaitedInProcess = mayShareProcess && !isBehindHeldStatement && isSilent();
     // Both requests run once the hold ends, so neither has the turn.
     traffic.turn = undefined;
-    if (this.#plan.mayQueue) return 'reached';
-    return this.#isBehindHeldStatement(position) || this.#waitsForPool(position) ? 'queued' : 'reached';
+    const needsHeldConnection = isBehindHeldStatement || this.#waitsForPool(position);
+    return needsHeldConnection && !this.#plan.mayQueue ? 'queued' : 'reached';
   }
 
   #findWaitingSilenceMs(): number {

@@ -90,7 +90,8 @@ export class JobWatch {
   isOver({ requests, turn, sinceMs, heldInstance }: Phase): boolean {
     const { quietMs, lagMs, awaitsUnknownJobs, isDisturbed } = this.options;
     const traffic = this.#traffic;
-    const isQuietFor = (ms: number): boolean => traffic.isQuiet(ms, sinceMs - performance.timeOrigin, turn);
+    const sincePerformanceNowMs = sinceMs - performance.timeOrigin;
+    const isQuietFor = (ms: number): boolean => traffic.isQuiet(ms, sincePerformanceNowMs, turn);
     if (!isQuietFor(quietMs)) return false;
     // Without known jobs or polls, silence is the only evidence.
     if (this.jobs.length === 0 && this.#profile.idle.polls.length === 0) return isQuietFor(lagMs);

@@ -62,10 +62,7 @@ export class LeakWatch {
   /** Whether `findLeaks` is repeating a trial. A repetition does not look for leaks of its own. */
   #isRepeating = false;
 
-  /**
-   * @param tracer finds the line of code that has sent a statement, if the application is traced
-   * @param isInTests whether the application runs inside the process of the user's tests
-   */
+  /** @param tracer finds the line of code that has sent a statement, if the application is traced */
   constructor(traffic: Traffic, tracer: object | undefined, isInTests: boolean) {
     this.#traffic = traffic;
     this.#tracer = tracer;
@@ -87,7 +84,8 @@ export class LeakWatch {
       // A reused connection shows a driver without autocommit. Nearly every request then leaves a harmless transaction
       // open, and waiting for each would be slow. `findLeaks` repeats the trial first, and waits only if it must.
       const skipsWait = !isHarmful && this.#reusedConnections.size > 0;
-      return now() - silentSinceMs >= (skipsWait ? 0 : LEAK_SILENCE_MS);
+      const requiredSilenceMs = skipsWait ? 0 : LEAK_SILENCE_MS;
+      return now() - silentSinceMs >= requiredSilenceMs;
     };
     await traffic.until(() => listOpen().every(hasWaitedEnough), LEAK_SILENCE_MS + LATE_STATEMENTS_MS);
     return listOpen().filter(hasWaitedEnough);

@@ -67,7 +67,7 @@ export class QueueWatch {
   confirmEmpty(check: QueueCheck): boolean {
     const { statements, heldInstance, mayHaveMoreJobs } = check;
     const unfamiliarWrites = this.#listUnfamiliarWrites(statements);
-    const polls = this.#listPollsFedBy(unfamiliarWrites, statements);
+    const polls = this.#listPollsAffectedBy(unfamiliarWrites, statements);
     if (mayHaveMoreJobs) polls.push(...this.jobPolls);
     for (const poll of polls) {
       const status = this.#findStatus(poll, check);
@@ -99,13 +99,13 @@ export class QueueWatch {
       .filter((write) => !typicalNames.has(write.name) && !data.joblessWrites.has(this.#toWriteKey(write)));
   }
 
-  /** Returns the key in `ProfileData.joblessWrites`: the names of the running request and of the statement. */
+  /** Returns the key in `ProfileData.joblessWrites`: the names of the statement and of the request in its turn. */
   #toWriteKey({ turn = 0, name }: ClassifiedStatement): string {
     return `${this.#options.requests[turn]}\n${name}`;
   }
 
   /** Returns the polls that may find a job because of these writes, and that are worth waiting for. */
-  #listPollsFedBy(writes: Statements, statements: Statements): Poll[] {
+  #listPollsAffectedBy(writes: Statements, statements: Statements): Poll[] {
     const { jobs, idle, queues } = this.#profile;
     const claimingPolls = [...jobs.polls, ...statements.filter(isClaim).flatMap(({ poll }) => poll ?? [])];
     const queuePrefixes = claimingPolls.flatMap((poll) => findQueuePrefix(poll) ?? []);
@@ -114,21 +114,21 @@ export class QueueWatch {
       if (claimingPolls.some(({ pollName }) => pollName === poll.pollName)) return false;
       return queues.isMaintenance(poll) || queuePrefixes.some((prefix) => prefix === findQueuePrefix(poll));
     };
-    const fedPolls = idle.polls.filter((poll) => writes.some((write) => mayCreateJobFor(write, poll)));
-    return fedPolls.filter((poll) => !poll.isRare && !isCleanup(poll));
+    const affectedPolls = idle.polls.filter((poll) => writes.some((write) => mayCreateJobFor(write, poll)));
+    return affectedPolls.filter((poll) => !poll.isRare && !isCleanup(poll));
   }
 
   #findStatus(poll: Poll, check: QueueCheck): PollStatus {
     // Some workers sleep in a blocking command, and poll as soon as it wakes them, whatever their interval is.
     const isWokenAtOnce = this.#profile.idle.listBlockingPolls(poll).length > 0;
     if (isWokenAtOnce && this.#awaitsReply(poll)) return 'awaited';
-    const lastFedMs = this.#findLastFedMs(check);
-    if (this.#hasFoundEmpty(poll, lastFedMs, check)) return 'empty';
+    const lastEnqueueMs = this.#findLastEnqueueMs(check);
+    if (this.#hasFoundEmpty(poll, lastEnqueueMs, check)) return 'empty';
 
     const hasFreeWorker = [...poll.senders].some((sender) => sender !== check.heldInstance);
     const intervalMs = isWokenAtOnce ? 0 : poll.intervalMs;
     const delayMs = hasFreeWorker ? POLL_DELAY_MS : HELD_POLL_DELAY_MS;
-    return now() - lastFedMs >= intervalMs + delayMs ? 'overdue' : 'awaited';
+    return now() - lastEnqueueMs >= intervalMs + delayMs ? 'overdue' : 'awaited';
   }
 
   /** Whether the poll is under way. A blocking poll does not count, because it stays open while the queue is empty. */
@@ -138,15 +138,15 @@ export class QueueWatch {
   }
 
   /** Returns when the last statement ended that may have added a job, but no earlier time than `sinceMs`. */
-  #findLastFedMs({ statements, sinceMs }: QueueCheck): number {
+  #findLastEnqueueMs({ statements, sinceMs }: QueueCheck): number {
     // A job's last statement does not count, because a worker may send its next poll before it acknowledges the job.
     const endsJob = ({ role, name }: ClassifiedStatement): boolean =>
       role === 'work' && this.#jobs.some(({ ending }) => ending === name);
-    const lastFeed = statements.findLast((statement) => !endsJob(statement) && !isRead(statement));
-    return Math.max(sinceMs, lastFeed?.endedMs ?? sinceMs);
+    const lastPossibleEnqueue = statements.findLast((statement) => !endsJob(statement) && !isRead(statement));
+    return Math.max(sinceMs, lastPossibleEnqueue?.endedMs ?? sinceMs);
   }
 
-  #hasFoundEmpty(poll: Poll, lastFedMs: number, { statements, heldInstance }: QueueCheck): boolean {
+  #hasFoundEmpty(poll: Poll, lastEnqueueMs: number, { statements, heldInstance }: QueueCheck): boolean {
     // Only the worker that took the last job counts. Other workers find the queue empty while that job still runs.
     const lastWorker = statements
       .filter(isClaim)
@@ -155,7 +155,7 @@ export class QueueWatch {
     return allStatements
       .filter(({ role, isGated }) => role === 'idle' && !isGated)
       .filter(({ from }) => lastWorker === undefined || from === lastWorker)
-      .some((statement) => showsEmptyQueue(statement, poll, lastFedMs, allStatements));
+      .some((statement) => showsEmptyQueue(statement, poll, lastEnqueueMs, allStatements));
   }
 }
 

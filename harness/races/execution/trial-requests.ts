@@ -64,6 +64,7 @@ export class TrialRequests {
   /** Sends the request without waiting for its response. New statements are marked with its position from now on. */
   begin(position: number): void {
     const { system, traffic, timeoutMs } = this.#app;
+    // The requests go to different instances if there are several, so that no mutex in one process keeps them apart.
     const instance = system.entries[(position + (this.#plan.instance ?? 0)) % system.entries.length];
     // A paused request needs time for itself, for the other request, and for the jobs that run during the pause.
     const requestTimeoutMs = isHold(this.#plan) ? 2 * timeoutMs + this.#jobWatch.pollAllowanceMs : timeoutMs;
@@ -95,7 +96,6 @@ export class TrialRequests {
     return this.#begunByPosition.get(position)?.end?.atMs;
   }
 
-  /** The request must have begun. */
   getInstance(position: number): string {
     return this.#get(position).instance;
   }

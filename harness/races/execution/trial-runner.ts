@@ -120,7 +120,7 @@ export class TrialRunner {
       const statement = traffic.atBreakpoint;
       if (statement === undefined) return false;
       // A reply can be lost only after the statement has run. Everything else happens when the statement arrives.
-      return this.#plan.fault === 'lose' ? !statement.isOpen : true;
+      return this.#plan.fault !== 'lose' || !statement.isOpen;
     };
     // The breakpoint may lie in a job, so the limit is the longest timeout of a request, plus the time for its jobs.
     await this.#waits.until(

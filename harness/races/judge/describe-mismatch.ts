@@ -64,7 +64,7 @@ export function describeMismatch(
 /**
  * Describes one half of a request's work: "changed `item.stock` from 5 to 4", or "did not add a row to `orders`".
  *
- * @param write compares a made write with the starting state, or else the trial's row with the expected row
+ * @param write if made: the trial's row against the starting state. If missing: against the expected row.
  * @param sharesTable whether the other half is in the same table, so that the words must tell the rows apart
  */
 export function describeWrite(write: Mismatch, half: 'made' | 'missing', sharesTable: boolean): string {
@@ -73,7 +73,8 @@ export function describeWrite(write: Mismatch, half: 'made' | 'missing', sharesT
   const conjugate = (past: string, verb: string): string => (isMade ? past : `did not ${verb}`);
   const column = pickColumn(write, undefined);
   if (column === undefined) {
-    const aRow = `${sharesTable && !isMade ? 'another' : 'a'} ${row.kind}`;
+    const article = sharesTable && !isMade ? 'another' : 'a';
+    const aRow = `${article} ${row.kind}`;
     if (row.kind === 'call') return `${conjugate('made', 'make')} ${aRow} to \`${table}\``;
     if (isInserted(row)) return `${conjugate('added', 'add')} ${aRow} to \`${table}\``;
     return `${conjugate('deleted', 'delete')} ${aRow} of \`${table}\``;

@@ -205,12 +205,11 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       verdict: 'warning',
       reason: 'A request that insists on its other writes may do without a row that nothing reads.',
       example: 'A note is stored, although its row in `page_view` is lost.',
-      applies: ({ mismatch, profile, isCounter, recordsAmount }) =>
-        mismatch.row.kind === 'row' &&
-        profile.bookkeeping.isOptional(mismatch) &&
-        !profile.mayBeQueried(mismatch) &&
-        (isCounter || !profile.isRead(mismatch)) &&
-        !recordsAmount,
+      applies: ({ mismatch, profile, isCounter, recordsAmount }) => {
+        if (mismatch.row.kind !== 'row' || recordsAmount) return false;
+        const isUnused = !profile.mayBeQueried(mismatch) && (isCounter || !profile.isRead(mismatch));
+        return isUnused && profile.bookkeeping.isOptional(mismatch);
+      },
     },
   ],
   repeatedWrite: [

@@ -2,9 +2,6 @@
  * Tells whether a request that has stopped halfway has lost or created something, such as money. Many requests commit
  * in parts without harm: a sign-up stores the user, and fails before it stores the session. So a partial result is a
  * failure only if its two halves visibly belong together, like the debit and the credit of a transfer.
- *
- * A *movement* is the change of one number by one write. A *counter* is a number that a statement raises by one, such
- * as the views of a page. Any other number that a statement raises or lowers is an *amount*.
  */
 import { type Json, equal, isJsonObject, ownField } from '../../base/json.ts';
 import {
@@ -25,13 +22,20 @@ export interface Halves {
   readonly missingWrite: Mismatch;
 }
 
+/** The change of one number by one write. */
 interface Movement {
   readonly write: Mismatch;
-  /** The column, followed by the names of the properties if the column holds an object. */
-  readonly path: string;
+  readonly column: string;
+  /** The names of the properties that lead to the number, if the column holds an object. */
+  readonly path: readonly string[];
   readonly delta: number;
-  /** `computed`: as in `SET stock = stock - 1`. `set`: to a given value. `inserted`: a value of a new row. */
-  readonly source: 'computed' | 'set' | 'inserted';
+  /**
+   * - `counter`: the statement adds exactly 1, as in `SET views = views + 1`.
+   * - `amount`: the statement adds anything else, or subtracts, as in `SET stock = stock - 1`.
+   * - `assigned`: the statement sets a given value, as in `SET balance = 80`.
+   * - `inserted`: the number is a given value in a new row.
+   */
+  readonly kind: 'counter' | 'amount' | 'assigned' | 'inserted';
 }
 
 /** A reference to another row, such as `user_id` or `userId`, is a number but not a quantity. */
@@ -61,48 +65,58 @@ export function findCounterparts(
   evidence: Evidence,
 ): Halves | undefined {
   const missingMovements = missing.flatMap((write) => listMissingMovements(write, evidence));
-  for (const done of made.flatMap((write) => listMadeMovements(write, evidence))) {
-    const undone = missingMovements.find((movement) => areCounterparts(done, movement, evidence));
-    if (undone !== undefined) return { madeWrite: done.write, missingWrite: undone.write };
+  for (const madeMovement of made.flatMap((write) => listMadeMovements(write, evidence))) {
+    const counterpart = missingMovements.find((movement) =>
+      areCounterparts(madeMovement, movement, evidence),
+    );
+    if (counterpart !== undefined) return { madeWrite: madeMovement.write, missingWrite: counterpart.write };
   }
   return undefined;
 }
 
 /** Whether the expected write only increments counters. */
 export function isCounterWrite(write: Mismatch, evidence: Evidence): boolean {
-  const computed = listMovements(write, write.row.before, write.expected, evidence).filter(isComputed);
-  return computed.length > 0 && computed.every(isCounter);
+  const movements = listExpectedMovements(write, evidence);
+  return movements.some(isCounter) && !movements.some(isAmount);
 }
 
 /** Whether the expected write raises or lowers an amount in one of the differing columns. */
 export function isAmountWrite(write: Mismatch, evidence: Evidence): boolean {
-  return listMovements(write, write.row.before, write.expected, evidence).some(
-    (movement) =>
-      isComputed(movement) && !isCounter(movement) && write.columns.includes(movement.path.split('\n')[0]),
-  );
+  const amounts = listExpectedMovements(write, evidence).filter(isAmount);
+  return amounts.some(({ column }) => write.columns.includes(column));
 }
 
-const isComputed = ({ source }: Movement): boolean => source === 'computed';
-const isCounter = (movement: Movement): boolean => isComputed(movement) && movement.delta === 1;
+const isCounter = ({ kind }: Movement): boolean => kind === 'counter';
+const isAmount = ({ kind }: Movement): boolean => kind === 'amount';
+const isArithmetic = (movement: Movement): boolean => isCounter(movement) || isAmount(movement);
+const areOpposite = (a: Movement, b: Movement): boolean => a.delta * b.delta < 0;
 
-function areCounterparts(done: Movement, undone: Movement, { profile }: Evidence): boolean {
-  const isOneTable = isSameTable(done.write, undone.write);
-  const isOneCell = done.write.found === undone.write.found && done.path === undone.path;
-  if (isOneCell) return false;
-  const areOpposite = done.delta * undone.delta < 0;
-  if (isComputed(done) && isComputed(undone)) {
-    // A debit and its credit need not be equal, because of fees and exchange rates. But `+ 1` in another table is
-    // probably a statistic, unless it is the missing credit for a debit of exactly 1.
-    const looksLikeStatistic = isCounter(done) || (isCounter(undone) && done.delta !== -1);
-    return areOpposite && (isOneTable || !looksLikeStatistic);
-  }
+function areCounterparts(made: Movement, missing: Movement, evidence: Evidence): boolean {
+  const isSameRow = made.write.found === missing.write.found;
+  const isSameNumber = isSameRow && made.column === missing.column && equal(made.path, missing.path);
+  if (isSameNumber) return false;
+  if (isArithmetic(made) && isArithmetic(missing)) return areDebitAndCredit(made, missing);
+  return areRelatedBySize(made, missing, evidence);
+}
+
+/** A debit and its credit need not be equal, because of fees and exchange rates. */
+function areDebitAndCredit(made: Movement, missing: Movement): boolean {
+  // A counter in another table is probably a statistic, unless it is the missing credit for a debit of exactly 1.
+  const looksLikeStatistic = isCounter(made) || (isCounter(missing) && made.delta !== -1);
+  return areOpposite(made, missing) && (isSameTable(made.write, missing.write) || !looksLikeStatistic);
+}
+
+/** If the application has computed a value itself, only an equal size can show that two movements belong together. */
+function areRelatedBySize(made: Movement, missing: Movement, { profile }: Evidence): boolean {
   // Flags and versions also move by one, so only a larger size is unlikely to be equal by chance.
-  const size = Math.abs(done.delta);
-  if (size <= 1 || !isClose(size, Math.abs(undone.delta))) return false;
+  const size = Math.abs(made.delta);
+  if (size <= 1 || !isClose(size, Math.abs(missing.delta))) return false;
   // A line in a log may name an amount that is then never moved.
-  if (done.source === 'inserted' && !isOneTable && !profile.isRead(done.write)) return false;
-  const isRecordOfAmount = (done.source === 'inserted') !== (undone.source === 'inserted');
-  return areOpposite || isRecordOfAmount;
+  const isInsertElsewhere = made.kind === 'inserted' && !isSameTable(made.write, missing.write);
+  if (isInsertElsewhere && !profile.isRead(made.write)) return false;
+  // A new row may record the change of an existing row with either sign, as an entry in a ledger does.
+  const isExactlyOneInserted = (made.kind === 'inserted') !== (missing.kind === 'inserted');
+  return areOpposite(made, missing) || isExactlyOneInserted;
 }
 
 /** Subtracting decimals leaves an error of rounding. */
@@ -114,7 +128,7 @@ function findUnusedDebit(
   missing: readonly Mismatch[],
   evidence: Evidence,
 ): Halves | undefined {
-  const isDebit = (movement: Movement): boolean => isComputed(movement) && movement.delta < 0;
+  const isDebit = (movement: Movement): boolean => isAmount(movement) && movement.delta < 0;
   const isNeeded = (write: Mismatch): boolean =>
     !isCounterWrite(write, evidence) && !evidence.profile.bookkeeping.isOptional(write);
   const unwritten = groupReadTablesFirst(missing.filter(isMissingWrite).filter(isNeeded), evidence).flat();
@@ -146,6 +160,10 @@ function listMadeMovements(write: Mismatch, evidence: Evidence): Movement[] {
   return listMovements(write, write.row.before, write.found, evidence);
 }
 
+function listExpectedMovements(write: Mismatch, evidence: Evidence): Movement[] {
+  return listMovements(write, write.row.before, write.expected, evidence);
+}
+
 /** Returns the movements that would lead from the trial's row to the expected row. */
 function listMissingMovements(write: Mismatch, evidence: Evidence): Movement[] {
   return listMovements(write, write.found?.after ?? write.row.before, write.expected, evidence);
@@ -160,26 +178,30 @@ function listMovements(
 ): Movement[] {
   if (to === undefined || to.after === null) return [];
   const { after, cells, key } = to;
-  const computedColumns = alone[0].sent
+  const arithmeticColumns = alone[0].sent
     .filter((statement) => mayWrite(statement, write))
     .flatMap(({ traits }) => traits.increments ?? []);
+  const classify = (column: string, delta: number): Movement['kind'] => {
+    if (arithmeticColumns.includes(column.toLowerCase())) return delta === 1 ? 'counter' : 'amount';
+    return from === null ? 'inserted' : 'assigned';
+  };
   return [...cells].flatMap(([column, cell]) => {
     if (key.includes(column) || REFERENCE.test(column) || hasMask(cell)) return [];
-    const givenSource = from === null ? 'inserted' : 'set';
-    const source = computedColumns.includes(column.toLowerCase()) ? 'computed' : givenSource;
-    const deltas = listDeltas(column, from?.[column], after[column]);
-    return deltas.map(([path, delta]): Movement => ({ write, path, delta, source }));
+    const deltas = listDeltas([], from?.[column], after[column]);
+    return deltas.map(({ path, delta }) => ({ write, column, path, delta, kind: classify(column, delta) }));
   });
 }
 
+type Delta = Pick<Movement, 'path' | 'delta'>;
+
 /** Descends into objects, such as a hash of Redis. A number that did not exist before counts as 0. */
-function listDeltas(path: string, before: Json | undefined, after: Json | undefined): [string, number][] {
+function listDeltas(path: readonly string[], before: Json | undefined, after: Json | undefined): Delta[] {
   if (isJsonObject(after))
     return Object.entries(after).flatMap(([name, value]) =>
-      listDeltas(`${path}\n${name}`, isJsonObject(before) ? ownField(before, name) : undefined, value),
+      listDeltas([...path, name], isJsonObject(before) ? ownField(before, name) : undefined, value),
     );
   const delta = toQuantity(after) - toQuantity(before ?? 0);
-  return Number.isNaN(delta) || delta === 0 ? [] : [[path, delta]];
+  return Number.isNaN(delta) || delta === 0 ? [] : [{ path, delta }];
 }
 
 /** A driver may return a decimal as a text. Returns NaN for any other value, and for a time. */

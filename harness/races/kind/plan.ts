@@ -68,12 +68,8 @@ export async function resolveRaceRuntime(
   const targetFile = fileURLToPath(targetModule);
   const systemWithServers = await chooseServers(system, targetFile, races);
   const systemForTests = await adaptToTests(systemWithServers, targetFile, races);
-  return runtimeOfSystem(
-    withBarrier(systemForTests, targetModule),
-    targetModule,
-    'process',
-    flags.variant ?? '',
-  );
+  const guardedSystem = withBarrier(systemForTests, targetModule);
+  return runtimeOfSystem(guardedSystem, targetModule, 'process', flags.variant ?? '');
 }
 
 /**
@@ -117,24 +113,19 @@ export function planRaces(
     races,
     ...defined({ recordedIn }),
   });
+  const targetArgument = formatTargetForCommand(reference);
   const commandOptions = { variant, param, operationTimeout, runtime: runtime.name };
-  const command = formatCommand(
-    RACES,
-    [formatTargetForCommand(reference)],
-    commandOptions,
-    toRaceFlags(races),
-  );
+  const command = formatCommand(RACES, [targetArgument], commandOptions, toRaceFlags(races));
 
   const requirements = listRequirements(runtime, races);
   // The shards of a search must meet the requirements together, so a single shard requires nothing.
   const isShard = races.part !== undefined && races.part.count !== 1;
   // A search has no nemesis, the part of a test that injects faults at intervals.
-  const requested = { nemesis: 'none', intervalMs: 0, requires: isShard ? [] : requirements };
-  const driver = createRaceDriver(begunMs);
+  const noFaults = { nemesis: 'none', intervalMs: 0, requires: isShard ? [] : requirements };
   return {
     ...plan,
-    driver,
-    requestFaults: () => requested,
+    driver: createRaceDriver(begunMs),
+    requestFaults: () => noFaults,
     requirements,
     createScenario,
     command: () => withVariables(plan.fixed, command),

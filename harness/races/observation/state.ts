@@ -115,7 +115,12 @@ export function measureDistance(mismatches: readonly Mismatch[]): number {
 /** Returns the rows that have no equal row in `subtracted`. Each row of `subtracted` cancels only one row. */
 function subtract(rows: State, subtracted: State): Row[] {
   const unmatched = Map.groupBy(subtracted, (row) => row.text);
-  return rows.filter((row) => unmatched.get(row.text)?.pop() === undefined);
+  const remaining: Row[] = [];
+  for (const row of rows) {
+    const equalRow = unmatched.get(row.text)?.pop();
+    if (equalRow === undefined) remaining.push(row);
+  }
+  return remaining;
 }
 
 /** Compares the two versions of one row. A version is undefined if its run has not changed the row. */

@@ -1,6 +1,7 @@
 /**
  * The statements that an application sends to its services (SQL, Redis commands, calls to a mock), and the questions
  * that a search for races asks about them. A proxy traces each statement, and the search adds to it in three stages:
+ * `SentStatement` has its tables, `ClassifiedStatement` its role, and `ObservedStatement` its request.
  */
 import type { TracedStatement } from '../../cluster/application.ts';
 import type { Change } from '../../databases/change.ts';

@@ -10,6 +10,7 @@
  * - before a read whose result the other request changes (changed-reads.ts).
  */
 import { ANY } from '../../databases/footprint.ts';
+import { otherPosition } from '../judge/evidence.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
 import { type TableRef, filterByTable, hasTable, listTables } from '../observation/state.ts';
 import { type ObservedStatement, isClaim, isCommit, reads, tookEffect } from '../observation/statement.ts';
@@ -52,13 +53,12 @@ export class HoldPlanner {
    *
    * @param serialRuns the run in which the held request was first, and then the run in which it was second. A request
    * that is paired with itself has only one run.
-   * @param heldPosition the index of the held request in the pair, 0 or 1
    */
   listHolds(serialRuns: readonly Observation[], heldPosition: number): Breakpoint[] {
     const steps = this.#listRacingSteps(serialRuns[0], heldPosition);
-    const otherSteps = serialRuns.flatMap((run) => this.#listRacingSteps(run, 1 - heldPosition));
+    const otherSteps = serialRuns.flatMap((run) => this.#listRacingSteps(run, otherPosition(heldPosition)));
     // The second copy of a request may be refused before it writes. In a race, it may do all that the first copy does.
-    if (serialRuns.length === 1) otherSteps.push(...steps);
+    if (isPairedWithItself(serialRuns)) otherSteps.push(...steps);
     const conflicts = findConflicts(steps, otherSteps, this.#listIncidentalTables(serialRuns, steps));
 
     const heldBefore = selectWritesToHoldBefore(conflicts);
@@ -123,14 +123,15 @@ export class HoldPlanner {
   }
 }
 
+const isPairedWithItself = (serialRuns: readonly Observation[]): boolean => serialRuns.length === 1;
+
 function collectUpdateTemplates({ sent }: Observation): Set<string> {
   return new Set(sent.filter(({ traits }) => traits.verb === 'update').map(({ template }) => template));
 }
 
 /** Returns the statements that the held request sends when the other request has run first. */
 function listSentAsSecond(serialRuns: readonly Observation[], heldPosition: number): ObservedStatement[] {
-  const isPairedWithItself = serialRuns.length === 1;
-  if (isPairedWithItself) return listStatements(serialRuns[0], 1 - heldPosition);
+  if (isPairedWithItself(serialRuns)) return listStatements(serialRuns[0], otherPosition(heldPosition));
   return listStatements(serialRuns[1], heldPosition);
 }
 

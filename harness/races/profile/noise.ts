@@ -6,7 +6,7 @@
 import { type Json, equal } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
-import { type State, groupByTable, isDeleted, isInserted } from '../observation/state.ts';
+import { type Row, type State, groupByTable, isDeleted, isInserted } from '../observation/state.ts';
 import { groupByCell, groupTextsByPath, toCellKey, toRowKey } from './cells.ts';
 import type { CellNoise, NoiseByCell, ProfileData, QueueTables } from './data.ts';
 import type { Ignored } from './ignored.ts';
@@ -144,15 +144,18 @@ export class Noise {
   #maskRun(run: Observation, requests: readonly string[]): State {
     const applicableNoise = this.#listApplicableNoise(requests);
     const changesByRow = Map.groupBy(this.#listComparedChanges(run, requests), toRowKey);
-    const rows = [...changesByRow].flatMap(([rowKey, changes]) => {
+    const rows: Row[] = [];
+    for (const [rowKey, changes] of changesByRow) {
+      const createMask = (column: string): CellMask => {
+        const cellNoises = applicableNoise.flatMap((noise) => noise.get(toCellKey(rowKey, column)) ?? []);
+        return createCellMask(cellNoises, run, this.#data.startedMs);
+      };
       const masksByColumn = new Map<string, CellMask>();
-      const findMask = (column: string): CellMask =>
-        masksByColumn.getOrInsertComputed(column, () => {
-          const cellNoises = applicableNoise.flatMap((noise) => noise.get(toCellKey(rowKey, column)) ?? []);
-          return createCellMask(cellNoises, run, this.#data.startedMs);
-        });
-      return changes.flatMap((change) => maskChange(change, findMask) ?? []);
-    });
+      for (const change of changes) {
+        const row = maskChange(change, (column) => masksByColumn.getOrInsertComputed(column, createMask));
+        if (row !== undefined) rows.push(row);
+      }
+    }
     return rows.sort((a, b) => Number(a.text > b.text) - Number(a.text < b.text));
   }
 }

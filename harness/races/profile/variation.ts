@@ -3,8 +3,7 @@
  * Ann`, word 1 gets the mask `FRESH`.
  *
  * A mask can hide a bug, so a difference needs an explanation: a time, a sequence, a random token or a generated name.
- * The balances 110 and 120 are not masked, because a cache may have kept the earlier one, and the search must notice
- * that.
+ * The balances 110 and 120 are not masked, because the search must notice if a cache has kept the earlier one.
  */
 import type { ColumnRoles } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';

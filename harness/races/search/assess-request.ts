@@ -7,7 +7,7 @@ import type { AppSession, Trial } from '../execution/app-session.ts';
 import { NO_REDIRECT } from '../execution/response.ts';
 import { ALONE, hasSucceeded } from '../observation/observation.ts';
 import type { AppProfile } from '../profile/profile.ts';
-import { compareEqualRuns, repeatSerialRun } from './repeat.ts';
+import { compareEqualRuns, explainUnrepeated, repeatSerialRun } from './repeat.ts';
 
 export interface RunsOfRequest {
   readonly runs: readonly Trial[];
@@ -62,7 +62,7 @@ async function findRepeatableRun(runs: readonly Trial[], session: AppSession): P
     isCacheRuledOut: true,
   });
   if (difference !== undefined)
-    return { obstacle: session.explainUnrepeated(`${name} does not repeat`, difference) };
+    return { obstacle: explainUnrepeated(session, `${name} does not repeat`, difference) };
   // The new runs may have shown that the differences were only noise. The slow restarts are then not needed.
   if (runs.some((run) => compareEqualRuns([freshRun, run], profile) !== undefined))
     profile.data.needsRestart.add(name);
@@ -84,7 +84,7 @@ function explainOneTimeWrite(veryFirstRun: Trial, laterRun: Trial, session: AppS
   const skippedTable = firstTables.find((table) => !laterTables.includes(table));
   if (skippedTable === undefined) return undefined;
   const [name] = veryFirstRun.requests;
-  return session.explainUnrepeated(`${name} wrote to \`${skippedTable}\` only the very first time`);
+  return explainUnrepeated(session, `${name} wrote to \`${skippedTable}\` only the very first time`);
 }
 
 /** Lists the tables in which the run has changed more than noise. */

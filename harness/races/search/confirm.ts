@@ -18,7 +18,6 @@ import type { LiveExperiment, SerialRuns } from './experiment.ts';
 import { runJobOrders } from './job-orders.ts';
 import { repeatSerialRun } from './repeat.ts';
 
-/** The rerun of an experiment. */
 export interface Confirmation extends LiveExperiment {
   /** For each statement in `trial.sent`: the line of code that has sent it, or undefined if that is not known. */
   readonly places: readonly (CodePlace | undefined)[];
@@ -26,7 +25,7 @@ export interface Confirmation extends LiveExperiment {
   readonly exceptions: ReadonlyMap<string, string>;
 }
 
-type Ending<Result, Leak> =
+type ResultOrLeak<Result, Leak> =
   | { readonly type: 'finished'; readonly result: Result }
   | { readonly type: 'leaked'; readonly leak: Leak };
 
@@ -35,7 +34,7 @@ export async function rerunExperiment(
   session: AppSession,
   experiment: LiveExperiment,
 ): Promise<Confirmation | undefined> {
-  const ending = await awaitEnding(runTrialAndSerialRuns(session, experiment));
+  const ending = await catchLeakedRun(runTrialAndSerialRuns(session, experiment));
   return ending.type === 'finished' ? ending.result : undefined;
 }
 
@@ -43,14 +42,14 @@ export async function rerunExperiment(
 export async function runUntilLeak<T>(
   session: AppSession,
   work: () => Promise<T>,
-): Promise<Ending<T, Confirmation>> {
-  const [ending, locate] = await withOrigins(session.cluster, () => awaitEnding(work()));
+): Promise<ResultOrLeak<T, Confirmation>> {
+  const [ending, locate] = await withOrigins(session.cluster, () => catchLeakedRun(work()));
   if (ending.type === 'finished') return ending;
   const places = locate(ending.leak.trial.sent);
   return { type: 'leaked', leak: { ...ending.leak, orders: [], alone: [], places, exceptions: new Map() } };
 }
 
-async function awaitEnding<T>(work: Promise<T>): Promise<Ending<T, LeakedTransaction['run']>> {
+async function catchLeakedRun<T>(work: Promise<T>): Promise<ResultOrLeak<T, LeakedTransaction['run']>> {
   try {
     return { type: 'finished', result: await work };
   } catch (error) {
@@ -92,7 +91,7 @@ async function traceTrial(
   precautions: Precautions,
 ): Promise<TracedTrial> {
   const runWithTracer = async (): Promise<Omit<TracedTrial, 'exceptions'>> => {
-    const runTrial = () => awaitEnding(session.run(requests, schedule, precautions));
+    const runTrial = () => catchLeakedRun(session.run(requests, schedule, precautions));
     const [ending, locate] = await withOrigins(session.cluster, runTrial);
     const trial = ending.type === 'finished' ? ending.result : ending.leak.trial;
     return { trial, locateStatements: () => locate(trial.sent) };

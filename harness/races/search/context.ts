@@ -84,7 +84,8 @@ export class SearchContext {
     this.findings = new Findings(this.profile, options.onFinding);
     // `allow` may also have addresses such as `localhost:1025`. As paths, they match no file, and so do no harm.
     const rules = createFileRules(options.projectFolders, options.settings.allow);
-    this.fileRules = { ...rules, store: resolvePath(join(options.directory, '../..')) };
+    const storeDirectory = resolvePath(join(options.directory, '../..'));
+    this.fileRules = { ...rules, store: storeDirectory };
     this.deadlineMs = options.begunMs + options.settings.budgetMs;
   }
 

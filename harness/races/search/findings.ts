@@ -4,13 +4,14 @@
  * suspected failure that does not occur again makes the verdict unknown.
  */
 import type { Anomaly, UnknownReason, RaceFinding } from '../../history/external/races.ts';
-import { type AppSession, UNREPEATABLE_RUN_CAUSES } from '../execution/app-session.ts';
+import type { AppSession } from '../execution/app-session.ts';
 import { StoppedCopy } from '../execution/file-writers.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { type Confirmation, rerunExperiment, runUntilLeak } from './confirm.ts';
 import type { LiveExperiment } from './experiment.ts';
 import { findCause, isFailure, isLeak } from './grouping.ts';
+import { UNREPEATABLE_RUN_CAUSES } from './repeat.ts';
 import { toFinding } from './stored-finding.ts';
 import { type Suspicion, Suspicions } from './suspicions.ts';
 
@@ -52,8 +53,7 @@ export class Findings {
       .flatMap((suspicion) =>
         suspicion.finding ? this.#addPairsAndCause(suspicion.finding, suspicion) : [],
       );
-    // A request may stop harmlessly at one statement, and lose money at the next. The failure then replaces the
-    // warning.
+    // A request may stop harmlessly at one statement, and lose money at the next. The failure replaces the warning.
     const failures = findings.filter(({ severity }) => severity === 'failure');
     const isOutranked = ({ severity, kind, origin }: RaceFinding): boolean =>
       severity === 'warning' &&
@@ -133,10 +133,8 @@ export class Findings {
    */
   async confirmLeakDuring<T>(session: AppSession, work: () => Promise<T>): Promise<T | undefined> {
     const ending = await runUntilLeak(session, work).catch(ignoreStoppedCopy);
-    if (ending === undefined) return undefined;
-    if (ending.type === 'finished') return ending.result;
-    this.#acceptConfirmation(ending.leak);
-    return undefined;
+    if (ending?.type === 'leaked') this.#acceptConfirmation(ending.leak);
+    return ending?.type === 'finished' ? ending.result : undefined;
   }
 
   /** Reruns one experiment of each unconfirmed suspicion. Each round picks the suspicion's next experiment. */
@@ -149,9 +147,11 @@ export class Findings {
     // One rerun serves all suspicions that come from its experiment, so only the first of them asks for the rerun.
     const picked = new Set<LiveExperiment>();
     for (const { finding, experiments } of suspicions) {
+      if (session.hasLeakedInTests) return;
+      const isConfirmed = finding !== undefined;
       const candidates = experiments.filter(canRerun);
       const experiment = candidates[round % candidates.length];
-      if (finding !== undefined || picked.has(experiment) || session.hasLeakedInTests) continue;
+      if (isConfirmed || picked.has(experiment)) continue;
       picked.add(experiment);
       const confirmation = await rerunExperiment(session, experiment).catch(ignoreStoppedCopy);
       if (confirmation !== undefined) this.#acceptConfirmation(confirmation);

@@ -26,49 +26,27 @@ import type { SerialRuns } from './experiment.ts';
 import { repeatSerialRun } from './repeat.ts';
 
 /** Returns the runs of the additional orders, except those that are not repeatable or that show a bug themselves. */
-export function runJobOrders(
-  session: AppSession,
-  serialRuns: SerialRuns,
-  precautions: Precautions,
-): Promise<Trial[]> {
-  const isPair = serialRuns.orders.length > 0;
-  return isPair
-    ? runOrdersOfPair(session, serialRuns, precautions)
-    : runOrdersOfSingle(session, serialRuns.alone, precautions);
-}
-
-async function runOrdersOfSingle(
-  session: AppSession,
-  alone: readonly Trial[],
-  precautions: Precautions,
-): Promise<Trial[]> {
-  const [plainRun] = alone;
-  const runs: Trial[] = [];
-  for (const plan of planForSingle(alone, session.profile)) {
-    const run = await session.run(plainRun.requests, plan, precautions);
-    if (isHeldJobTakenTwice(run, plan, plainRun)) continue;
-    const { difference } = await repeatSerialRun(session, run, plan, precautions);
-    if (difference === undefined) runs.push(run);
-  }
-  return runs;
-}
-
-async function runOrdersOfPair(
+export async function runJobOrders(
   session: AppSession,
   serialRuns: SerialRuns,
   precautions: Precautions,
 ): Promise<Trial[]> {
   const { profile } = session;
-  const haveJobs = serialRuns.alone.map(({ requests }) => profile.jobs.find(requests[0]) !== undefined);
+  const { alone, orders } = serialRuns;
+  const isPair = orders.length > 0;
+  const plainRuns = isPair ? orders : [alone[0]];
+  const haveJobs = alone.map(({ requests }) => profile.jobs.find(requests[0]) !== undefined);
   const runs: Trial[] = [];
-  for (const [first, plainRun] of serialRuns.orders.entries())
-    for (const plan of planForPair(serialRuns, first, haveJobs, profile)) {
+  for (const [first, plainRun] of plainRuns.entries()) {
+    const plans = isPair ? planForPair(serialRuns, first, haveJobs, profile) : planForSingle(alone, profile);
+    for (const plan of plans) {
       const run = await session.run(plainRun.requests, plan, precautions);
-      if (isHeldJobTakenTwice(run, plan, plainRun) || overwritesBlindly(run, plainRun, first, profile))
-        continue;
+      if (isHeldJobTakenTwice(run, plan, plainRun)) continue;
+      if (isPair && overwritesBlindly(run, plainRun, first, profile)) continue;
       const { difference } = await repeatSerialRun(session, run, plan, precautions);
       if (difference === undefined) runs.push(run);
     }
+  }
   return runs;
 }
 

@@ -22,7 +22,7 @@ export interface SelectionContext extends StateContext {
 
 /** Returns whether the requests may still run. If a leak is in the way, marks their verdict as unknown. */
 export function mayTry(requests: readonly string[], context: StateContext): boolean {
-  if (requests.some(context.session.fileWriters.has)) return false;
+  if (requests.some(context.session.fileWriters.isExcluded)) return false;
   const reason = findReasonToSkip(requests, context);
   if (reason !== undefined) context.tally.markUnknown(reason.requests, reason.sentence);
   return reason === undefined;

@@ -1,49 +1,68 @@
 /**
- * Recognises a pair whose races have tested nothing, because one process kept the two requests apart. If both go to
- * the same process, a mutex there makes the second request wait until the held request is done. A second process would
- * not wait, so pair.ts does not let such a pair pass. A pool with one connection has that effect on a transaction.
- * Without a transaction, the requests take turns on that connection, and so do overlap.
+ * Recognises a pair whose interleavings have tested nothing. If both requests go to the same process, a mutex or a pool
+ * there can make the second request wait until the held request is done. A second process would not wait, so such a
+ * pair must not pass. Requests that take turns on one pooled connection wait too, but they do overlap after the hold.
  */
 import { type Observation, listStatements } from '../observation/observation.ts';
 import type { ObservedStatement } from '../observation/statement.ts';
 import type { Interleaving } from './interleavings.ts';
+
+/**
+ * An interleaving in which the second request has waited inside the process. Each list has the names of statements to
+ * the service of the breakpoint, without those of jobs.
+ */
+interface Wait {
+  readonly isHeldAtRead: boolean;
+  /** What the held request sends in a serial run. */
+  readonly serialNames: readonly string[];
+  /** The index of the held statement in `serialNames`. */
+  readonly heldIndex: number;
+  /** The held statement, and what either request has sent after its release. */
+  readonly namesFromHold: readonly string[];
+}
 
 /** @param orders the pair's serial runs. `orders[i]` begins with request `i`. */
 export function isHiddenByMutex(
   interleavings: readonly Interleaving[],
   orders: readonly Observation[],
 ): boolean {
-  const waits = interleavings
-    .filter(({ trial }) => trial.hasWaitedInProcess)
-    .flatMap((interleaving) => inspectWait(interleaving, orders) ?? []);
-  return waits.some(({ mayHideRace }) => mayHideRace) && !waits.some(({ hasTakenTurns }) => hasTakenTurns);
+  const waits = interleavings.flatMap((interleaving) => findWait(interleaving, orders) ?? []);
+  return waits.some(mayHideRace) && !waits.some(haveRequestsOverlapped);
 }
 
-interface Wait {
-  /** Whether the hold was at a write, and the request also sends a different statement, so that turns would show. */
-  readonly mayHideRace: boolean;
-  /** Whether, after the hold, a statement of the second request came before the held request's last statement. */
-  readonly hasTakenTurns: boolean;
+/** If all of a request's statements have one name, an overlap would look like a serial run, so nothing can be told. */
+function mayHideRace({ isHeldAtRead, serialNames }: Wait): boolean {
+  return !isHeldAtRead && new Set(serialNames).size > 1;
 }
 
-function inspectWait({ schedule, trial }: Interleaving, orders: readonly Observation[]): Wait | undefined {
+/**
+ * Statements on a shared connection cannot be attributed to a request. But unless the second request has come between,
+ * the statements from the hold on are those that the held request sends in a serial run.
+ */
+function haveRequestsOverlapped({ serialNames, heldIndex, namesFromHold }: Wait): boolean {
+  return serialNames.slice(heldIndex).some((name, index) => name !== namesFromHold.at(index));
+}
+
+function findWait({ schedule, trial }: Interleaving, orders: readonly Observation[]): Wait | undefined {
   const { breakpoint, order } = schedule;
-  if (breakpoint === undefined || breakpoint.isJob) return undefined;
-  const [held, second] = order;
-  const isAtService = ({ service, isJob }: ObservedStatement): boolean =>
+  if (!trial.hasWaitedInProcess || breakpoint === undefined || breakpoint.isJob) return undefined;
+  const [heldPosition, secondPosition] = order;
+  const isCompared = ({ service, isJob }: ObservedStatement): boolean =>
     service === breakpoint.service && !isJob;
-  const serial = listStatements(orders.at(held) ?? orders[0], held).filter(isAtService);
+  // A request that is paired with itself has only one serial run.
+  const serial = listStatements(orders.at(heldPosition) ?? orders[0], heldPosition).filter(isCompared);
   const heldStatement = serial.filter(({ name }) => name === breakpoint.name).at(breakpoint.occurrence - 1);
   if (heldStatement === undefined) return undefined;
-  // Statements on a shared connection cannot be attributed to a request. So their names from the hold on are compared
-  // with those that the held request sends serially. Any difference is a statement of the second request.
+
+  const cameDuringHold = ({ turn, isAtBreakpoint }: ObservedStatement): boolean =>
+    turn === secondPosition && !isAtBreakpoint;
   const fromHold = trial.sent
     .slice(trial.sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint))
-    .filter((statement) => isAtService(statement) && (statement.isAtBreakpoint || statement.turn !== second));
+    .filter((statement) => isCompared(statement) && !cameDuringHold(statement));
   return {
-    mayHideRace: !breakpoint.isRead && new Set(serial.map(({ name }) => name)).size > 1,
-    hasTakenTurns: serial
-      .slice(serial.indexOf(heldStatement))
-      .some(({ name }, index) => name !== fromHold.at(index)?.name),
+    isHeldAtRead: breakpoint.isRead,
+    serialNames: serial.map(({ name }) => name),
+    heldIndex: serial.indexOf(heldStatement),
+    namesFromHold: fromHold.map(({ name }) => name),
   };
 }

@@ -18,9 +18,11 @@ import {
   runInterleavings,
 } from './interleavings.ts';
 import { isHiddenByMutex } from './mutex.ts';
-import { type Repetition, repeatSerialRun } from './repeat.ts';
+import { type Repetition, explainUnrepeated, repeatSerialRun } from './repeat.ts';
 import { submitExperiment } from './submit.ts';
 
+/** With restarts and the longest waits, neither a cache nor a late job can explain a difference between equal runs. */
+const ALL_PRECAUTIONS: Precautions = { restarts: true, awaitsUnknownJobs: true };
 /**
  * The precautions of each attempt, from the cheapest to the slowest. The second attempt is enough if a stray write of a
  * timer has disturbed the first attempt. The restarts of the later attempts empty the application's caches.
@@ -29,7 +31,7 @@ const PRECAUTIONS_BY_ATTEMPT: readonly Precautions[] = [
   {},
   { awaitsSlowJobs: true },
   { restarts: true },
-  { restarts: true, awaitsUnknownJobs: true },
+  ALL_PRECAUTIONS,
 ];
 
 interface PairContext extends InterleavingContext {
@@ -68,13 +70,14 @@ export async function tryPair(context: PairContext): Promise<readonly Trial[] | 
   }
   if (attempt.outcome === 'unrepeatable') {
     const subject = `${pair.join(' and ')} do not repeat one after the other`;
-    tally.markUnknown(pair, session.explainUnrepeated(subject, attempt.difference));
+    tally.markUnknown(pair, explainUnrepeated(session, subject, attempt.difference));
     return undefined;
   }
   await submitRuns(attempt.runs, context);
-  countInterleavings(attempt.runs, context);
+  const reached = attempt.runs.interleavings.filter(({ trial }) => trial.breakpointResult === 'reached');
+  tally.finishPair(pair, reached.length);
   checkFailedHolds(attempt.runs, context);
-  checkMutex(attempt.runs, context);
+  if (isHiddenByMutex(reached, attempt.runs.orders)) reportMutex(context);
   return [...attempt.runs.orders, ...attempt.runs.deferredRuns];
 }
 
@@ -133,8 +136,7 @@ async function repeatOrder(
   { session, pair, alone }: PairContext,
 ): Promise<Repetition> {
   const schedule = listSerialSchedules(pair)[first];
-  // Only the last attempt awaits unknown jobs. It also restarts the instances, so no cache can explain a difference.
-  const options = { isCacheRuledOut: precautions.awaitsUnknownJobs === true };
+  const options = { isCacheRuledOut: precautions === ALL_PRECAUTIONS };
   const repetition = await repeatSerialRun(session, orders[first], schedule, precautions, options);
   if (repetition.difference === undefined) session.profile.bookkeeping.learnRefusal(orders[first], alone);
   return repetition;
@@ -164,13 +166,7 @@ function checkMaskedConflict(orders: readonly Trial[], { session, tally, pair, a
   );
 }
 
-function countInterleavings({ interleavings }: PairRuns, { tally, pair }: PairContext): void {
-  tally.finishPair(pair, interleavings.filter(({ trial }) => trial.breakpointResult === 'reached').length);
-}
-
-function checkMutex({ interleavings, orders }: PairRuns, { session, tally, pair }: PairContext): void {
-  const reached = interleavings.filter(({ trial }) => trial.breakpointResult === 'reached');
-  if (!isHiddenByMutex(reached, orders)) return;
+function reportMutex({ session, tally, pair }: PairContext): void {
   const remedy = session.isInTests
     ? "Turn it off in tests, give the pool a second connection, or add the route to the target's ignore"
     : 'Use two instances, and send each request to the instance that it is given';

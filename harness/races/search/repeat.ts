@@ -62,3 +62,14 @@ export async function repeatSerialRun(
   const repeatsWithSameIds = compareEqualRuns([firstRun, thirdRun], profile) === undefined;
   return { difference: repeatsWithSameIds ? undefined : unexplained, run: thirdRun };
 }
+
+export const UNREPEATABLE_RUN_CAUSES =
+  'The usual causes are background work, and files or other stores that splitbrain cannot take back';
+
+/** Completes a `subject` such as "pay does not repeat" with the usual causes of different results in equal runs. */
+export function explainUnrepeated({ isInTests }: AppSession, subject: string, difference?: string): string {
+  const detail = difference === undefined ? '' : `: ${difference}`;
+  return isInTests
+    ? `${subject}${detail}. The usual causes are a cache, a rate limit, and a mock that responds only once`
+    : `${subject}, even after a restart${detail}. ${UNREPEATABLE_RUN_CAUSES}`;
+}

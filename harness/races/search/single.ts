@@ -114,29 +114,27 @@ export class SingleSearch {
     return this.#submit(experiment);
   }
 
+  /**
+   * Passes the experiment to the judge. A new anomaly may only concern bookkeeping, so probes come first. A probe makes
+   * the request fail early on a broken connection, and the profile learns what the request still writes then.
+   */
   async #submit(experiment: LiveExperiment): Promise<void> {
-    for (const probe of this.#planBookkeepingProbes(experiment)) await this.#breakConnection(probe);
+    const probes = this.#listProbes(experiment);
+    if (probes.length > 0 && this.#context.findings.suspicions.showsNewAnomaly(experiment))
+      for (const probe of probes) await this.#breakConnection(probe);
     await submitExperiment(experiment, this.#context);
   }
 
-  /**
-   * A new anomaly may only concern bookkeeping. A probe finds that out: it makes the request fail early on a broken
-   * connection, so that the profile sees what the request still writes. Returns the breakpoints of the useful probes.
-   */
-  #planBookkeepingProbes(experiment: LiveExperiment): Breakpoint[] {
-    const { session, findings } = this.#context;
-    const { breakpoint, fault } = experiment.schedule;
-    const hasIgnoredLostWrite = fault === 'break' && hasSucceeded(experiment.trial);
+  #listProbes({ schedule: { breakpoint, fault }, trial }: LiveExperiment): Breakpoint[] {
+    const hasIgnoredLostWrite = breakpoint !== undefined && fault === 'break' && hasSucceeded(trial);
     if (hasIgnoredLostWrite) {
       // If the request makes this write even after an earlier read has failed, the write is bookkeeping.
-      if (breakpoint === undefined || !findings.suspicions.showsNewAnomaly(experiment)) return [];
       const reads = listReadsBefore(this.#alone, breakpoint, this.#profile).filter(({ isJob }) => !isJob);
       return reads.map((read) => ({ ...read, resets: breakpoint.resets ?? true }));
     }
-    const hasFailedByOwnJob = fault === undefined && !hasSucceeded(experiment.trial);
+    const hasFailedByOwnJob = fault === undefined && !hasSucceeded(trial);
     // Inside the user's tests, the search injects no faults.
-    if (!hasFailedByOwnJob || session.isInTests) return [];
-    if (!findings.suspicions.showsNewAnomaly(experiment)) return [];
+    if (!hasFailedByOwnJob || this.#context.session.isInTests) return [];
     const firstWrite = listBreaks(this.#alone, this.#profile).at(0);
     return firstWrite === undefined ? [] : [{ ...firstWrite, resets: true }];
   }

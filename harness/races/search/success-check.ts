@@ -46,18 +46,20 @@ export class SuccessCheck {
     const { session, tally, state } = this.#context;
     const changedRows = session.profile.noise.findState(run);
     for (const { table } of changedRows) tally.changedTables.add(table);
-    const isPairWithChanges = run.requests.length > 1 && changedRows.length > 0;
     for (const [position, name] of run.requests.entries()) {
-      const { type } = run.outcomes[position];
       // A request that wrote from this state while it was recorded, and writes nothing here, was answered by a cache.
       const hasStoppedWriting = name === state.recorded && changedRows.length === 0;
-      const looksSuccessful = type === 'ok' && !hasStoppedWriting;
+      const looksSuccessful = isOk(run.outcomes[position]) && !hasStoppedWriting;
       if (looksSuccessful && !this.#hasOnlyRedirected(run, position)) this.#succeededRequests.add(name);
-      // If the partner's write gets this request refused, that write matters, even if it looks like bookkeeping.
-      const isRefusedByPartner = type === 'refused' && this.#succeedsAlone(name);
-      if (isPairWithChanges && isRefusedByPartner)
-        tally.writingRequests.add(run.requests[otherPosition(position)]);
     }
+    if (run.requests.length > 1 && changedRows.length > 0) this.#recordCausesOfRefusals(run);
+  }
+
+  /** A request that gets its partner refused counts as writing, even if its write looks like bookkeeping. */
+  #recordCausesOfRefusals({ requests, outcomes }: Trial): void {
+    for (const [position, name] of requests.entries())
+      if (outcomes[position].type === 'refused' && this.#succeedsAlone(name))
+        this.#context.tally.writingRequests.add(requests[otherPosition(position)]);
   }
 
   /**
@@ -68,7 +70,7 @@ export class SuccessCheck {
   async checkRequest(name: string): Promise<'succeeded' | 'fixed by restart' | 'never succeeded'> {
     const { session, tally, survey } = this.#context;
     if (this.#succeededRequests.has(name) || (await this.#succeedsInOtherShard(name))) {
-      this.#checkWeakSuccess(name);
+      this.#checkUsefulness(name);
       return 'succeeded';
     }
     const afterRestart = await session.run([name], ALONE, { restarts: true });
@@ -117,18 +119,18 @@ export class SuccessCheck {
     return false;
   }
 
-  /** Deals with a request that has succeeded, but may not test what the user intended. */
-  #checkWeakSuccess(name: string): void {
-    const { tally, state, survey, hasAllPairs } = this.#context;
-    const run = survey.alone.get(name);
-    if (run === undefined || !hasSucceeded(run)) {
+  /** Tells the user if a request that has succeeded has still tested little or nothing. */
+  #checkUsefulness(name: string): void {
+    const { tally, state, hasAllPairs } = this.#context;
+    if (!this.#succeedsAlone(name)) {
       tally.addNote(`${name} succeeds only after another request, so it was raced only with that request.`);
       return;
     }
+    if (tally.writingRequests.has(name) || tally.hasInterleaved(name)) return;
     // A recorded request has changed data before, and a selection may lack the pair in which this request matters.
-    if (tally.writingRequests.has(name) || state.recorded !== undefined || !hasAllPairs) return;
+    if (state.recorded !== undefined || !hasAllPairs) return;
     // If no request writes, limits.ts gives that as the reason.
-    if (tally.writingRequests.size === 0 || tally.hasInterleaved(name)) return;
+    if (tally.writingRequests.size === 0) return;
     tally.markUnknown(
       [name],
       `${name} succeeded, but changes no data, and reads none that another request changes, so it tested nothing. ` +

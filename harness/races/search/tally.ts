@@ -30,8 +30,7 @@ export class Tally {
   readonly #notes = new Set<string>();
   /** Every request that was ever planned, in a pair or as a single. */
   readonly #requests = new Set<string>();
-  /** The requests that were planned as singles. */
-  readonly #singles = new Set<string>();
+  readonly #plannedSingles = new Set<string>();
   /** Maps the description of a fault to the requests whose jobs were not delivered again in time after that fault. */
   readonly #lateRedeliveries = new Map<string, Set<string>>();
   #unfinishedSingleCount = 0;
@@ -71,7 +70,7 @@ export class Tally {
   /** Announces work. Each pair stays unknown until a call of `finishPair` or `dropPair` for it. */
   plan(pairs: readonly Pair[], singles: readonly string[]): void {
     for (const name of [...singles, ...pairs.flat()]) this.#requests.add(name);
-    for (const name of singles) this.#singles.add(name);
+    for (const name of singles) this.#plannedSingles.add(name);
     this.#unfinishedSingleCount += singles.length;
     for (const requests of pairs) {
       const create = (): PairCounts => ({ requests, planned: 0, finished: 0, schedules: 0 });
@@ -194,7 +193,7 @@ export class Tally {
   /** Leaves out the requests that are not singles, and whose pairs have all been dropped. */
   #listRequests(): string[] {
     const paired = new Set([...this.#pairs.values()].flatMap(({ requests }) => requests));
-    return [...this.#requests].filter((name) => paired.has(name) || this.#singles.has(name));
+    return [...this.#requests].filter((name) => paired.has(name) || this.#plannedSingles.has(name));
   }
 
   #listLateRequests(): Set<string> {

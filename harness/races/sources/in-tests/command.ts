@@ -115,7 +115,6 @@ export class TestCommand {
     return this.#foreignWatch.check();
   }
 
-  /** Returns the path of the script. */
   async #writePreloadScript(settings: PreloadSettings): Promise<string> {
     const script = join(this.#directory, PRELOAD_FILE);
     const bundle = await bundleRedirect(PRELOAD_ENTRY);

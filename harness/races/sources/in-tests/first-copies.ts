@@ -12,6 +12,7 @@ import { type RecordedSelection, describeUnraced } from '../record/coverage.ts';
 import type { RecordedRequest } from '../record/requests.ts';
 import { findOccurrence } from '../record/states.ts';
 import type { AppSession, Trial } from '../../execution/app-session.ts';
+import { explainUnrepeated } from '../../search/repeat.ts';
 
 /** What the first copy of a neighbour has shown. */
 type NeighbourCheck =
@@ -94,11 +95,11 @@ function describeDifference(
 ): string | undefined {
   const [{ type, message }] = outcomes;
   if (type === 'failed') return `its copy failed (${message})`;
-  if (type === 'refused') return session.explainUnrepeated(`its copy was refused (${message})`);
+  if (type === 'refused') return explainUnrepeated(session, `its copy was refused (${message})`);
   // A job queue's table does not count: the original may have been recorded while its job was still in the queue.
   const unwritten = originalTables.find(
     (table) => !hasTable(changes, table) && !session.profile.queues.isQueueTable(table),
   );
   if (unwritten === undefined) return undefined;
-  return session.explainUnrepeated(`its copy did not write to \`${unwritten.table}\``);
+  return explainUnrepeated(session, `its copy did not write to \`${unwritten.table}\``);
 }

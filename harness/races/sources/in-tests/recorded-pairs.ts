@@ -76,8 +76,7 @@ export class RecordedPairSearch {
 
   /** Tries only the likeliest interleavings of the pairs that were never raced, or none if the test is overdue. */
   async #raceQuickly(selection: RecordedSelection, session: AppSession, pace: Pace): Promise<void> {
-    const keepsNewPairs = !pace.isTestOverdue;
-    const remaining = this.#coverage.postpone(selection, keepsNewPairs);
+    const remaining = this.#coverage.postpone(selection, pace.isTestOverdue ? 'all' : 'raced before');
     if (remaining.pairs.length > 0) await this.#race(remaining, session);
   }
 

@@ -88,7 +88,7 @@ export class TestRecording {
     const { coverage, onRequest } = this.#options;
     // While a transaction is open, reading the change log would wait for a lock.
     const canReadLog = await this.#statements.waitForCommits();
-    const request = await this.recorder.record(serve, canReadLog);
+    const request = await this.recorder.record(serve, { canReadLog });
     if (request.outcome === 'ok' && this.#writesInOpenTransaction(request, canReadLog))
       coverage?.addUnraced(request.name, UNRACED_REASONS.transaction);
     const sample = takeSample(request, this.recorder.file, this.#statements.lastRequestStatements);

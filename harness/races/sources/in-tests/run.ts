@@ -49,7 +49,6 @@ export interface RunOptions extends RunPlan, RecordingOptions {
   readonly titlesBySegmentEnd: Map<string, string>;
 }
 
-/** What a run notes while the tests go on. */
 interface Progress {
   hasEndedTest: boolean;
   hasRaced: boolean;
@@ -112,7 +111,7 @@ export class TestRun {
   async run(): Promise<RunResult> {
     const timeLimit = this.#options.search.createTimeLimit();
     const polling = this.#pollStatements();
-    this.#session.fileWriters.use(this.#fileWatch);
+    this.#session.fileWriters.setWatch(this.#fileWatch);
     try {
       const commandOptions = this.#buildCommandOptions(timeLimit);
       const exit = await this.#command.run(commandOptions);
@@ -136,7 +135,7 @@ export class TestRun {
     } finally {
       this.#queue.stop();
       await polling;
-      this.#session.fileWriters.use(undefined);
+      this.#session.fileWriters.setWatch(undefined);
       this.#command.close();
       // Closes the proxies in front of the databases, because the next run may need the same port.
       const { application } = this.#session;
@@ -172,6 +171,7 @@ export class TestRun {
         this.#directCalls.noteSent(head);
         // Such a request comes from the application, which calls a stub in this process. It passes unrecorded.
         if (this.#serving.isAnotherProcessServing(testProcess)) return;
+        // Not awaited, so that no other call can get into the queue between the file and its request.
         if (file) void enterFile(file);
         await queue.addCall(() => this.#handleRequest({ testProcess, id, head }));
       },
@@ -193,7 +193,9 @@ export class TestRun {
   async #handleRequest(request: AnnouncedRequest): Promise<void> {
     const { search, pauses, titlesBySegmentEnd } = this.#options;
     const { recorder } = this.#recording;
-    await this.#session.fileWriters.observe(() => this.#recording.record(() => this.#serving.serve(request)));
+    await this.#session.fileWriters.whileRecording(() =>
+      this.#recording.record(() => this.#serving.serve(request)),
+    );
     search.options.say(`running the tests: ${recorder.progress}; ${search.tally.progress}`, 'routine');
     if (!pauses.has(recorder.end)) return;
     // An unknown test runner reports no titles.
@@ -238,7 +240,7 @@ export class TestRun {
       if (round.length === 0) continue;
       this.#progress.hasRaced = true;
       const runRaces = (): Promise<void> => withRedo(this.#session, round, (race) => race.run());
-      await this.#command.whileRacing(() => this.#session.fileWriters.guard(runRaces));
+      await this.#command.whileRacing(() => this.#session.fileWriters.whileSendingCopies(runRaces));
     }
   }
 }

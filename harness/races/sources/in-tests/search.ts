@@ -38,7 +38,6 @@ export function searchInTests(search: SearchContext, command: string): Promise<v
 
 class TestsSearch {
   readonly #search: SearchContext;
-  /** Knows which of the pairs that the tests send have been raced, across all runs. */
   readonly #coverage: PairCoverage;
   readonly #recordedSearch: RecordedPairSearch;
   readonly #derivedSearch: DerivedSearch;
@@ -128,7 +127,7 @@ class TestsSearch {
   async #raceOpenPairs(): Promise<void> {
     const { findings } = this.#search;
     const includesPostponed = this.#continuesAfterFailure || findings.listUnconfirmed('failure').length === 0;
-    const segments = this.#coverage.reopen(includesPostponed);
+    const segments = this.#coverage.prepareRerun({ includesPostponed });
     if (segments.length === 0) return;
     const openEnds = new Set(segments.map(({ end }) => end));
     this.#runs.addPauses(openEnds);
@@ -197,8 +196,9 @@ class TestsSearch {
 }
 
 function mayHaveFailedByCopies({ exit, failedTests, hasRaced, foreign }: RunResult): boolean {
+  const hasFailed = exit !== 0 || failedTests.length > 0;
   const wasStoppedByHarness = foreign !== undefined;
-  return (exit !== 0 || failedTests.length > 0) && hasRaced && !wasStoppedByHarness;
+  return hasFailed && hasRaced && !wasStoppedByHarness;
 }
 
 /** Returns the files of these tests, or every file if the runner has not named some test's file. */

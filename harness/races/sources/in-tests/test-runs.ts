@@ -51,7 +51,7 @@ export class TestRuns {
     // The reruns are finite, because each requires a discovery: a leaking route, a confirmed finding, or a route that
     // changes files (stopping its copy may have caused the leak).
     const countDiscoveries = (): number =>
-      findings.leakingRoutes.size + findings.confirmed.length + fileWriters.reasons.size;
+      findings.leakingRoutes.size + findings.confirmed.length + fileWriters.exclusionReasons.size;
     const discoveriesBefore = countDiscoveries();
     const result = await this.#runOnce(announcement, plan, firstSession);
     const hasNewLeak = result.hasLeaked && countDiscoveries() > discoveriesBefore;

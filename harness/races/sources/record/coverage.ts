@@ -2,8 +2,7 @@
  * Tracks which pairs of recorded requests have been raced, and races the pairs that are left.
  *
  * Tests send the same requests again and again, so a pair is raced once for each kind of change that it makes. A pair
- * that could not be raced stays open for a later test or a rerun. Only those still open at the end make the verdict
- * unknown.
+ * that could not be raced stays open, and makes the verdict unknown only if it is still open at the end.
  */
 import { formatCount } from '../../../base/words.ts';
 import type { AppSession } from '../../execution/app-session.ts';
@@ -29,7 +28,7 @@ export interface RecordedSelection extends Selection {
 
 export class PairCoverage {
   readonly #search: SearchContext;
-  /** The progress with each pair, for each kind of change. `#findProgress` builds the keys. */
+  /** `#getOrCreateProgress` builds the keys. */
   readonly #progressByKey = new Map<string, PairProgress>();
   /** The names of all requests that were seen, for checking the names in `--only`. */
   readonly #knownNames = new Set<string>();
@@ -49,7 +48,7 @@ export class PairCoverage {
 
   /** Returns what is left to try in the segment, and plans it in the search's tally. Pass each selection to `race`. */
   planSegment(segment: Segment): RecordedSelection[] {
-    const selections = this.#select(segment);
+    const selections = this.#selectRemaining(segment);
     for (const { state, pairs, singles } of selections) {
       this.#search.tally.plan(pairs, singles);
       for (const name of singles) {
@@ -60,19 +59,15 @@ export class PairCoverage {
     return selections;
   }
 
-  /**
-   * Saves time by leaving pairs open for a later run. Returns the rest of the selection, for a quick search.
-   *
-   * @param keepsNewPairs whether the pairs that were never raced stay in the selection. If not, no pair stays.
-   */
-  postpone(selection: RecordedSelection, keepsNewPairs: boolean): RecordedSelection {
+  /** Leaves all pairs open for a later run, or those that were raced before. Returns the rest, for a quick search. */
+  postpone(selection: RecordedSelection, which: 'all' | 'raced before'): RecordedSelection {
     const { state, pairs, segment } = selection;
-    const kept = keepsNewPairs ? pairs.filter((pair) => !this.#racedPairs.has(toRequestsKey(pair))) : [];
-    for (const pair of pairs.filter((planned) => !kept.includes(planned))) {
+    const isPostponed = (pair: Pair): boolean => which === 'all' || this.#racedPairs.has(toRequestsKey(pair));
+    for (const pair of pairs.filter(isPostponed)) {
       this.#search.tally.dropPair(pair);
-      this.#findProgress(state, pair, segment).markPostponed(segment);
+      this.#getOrCreateProgress(state, pair, segment).markPostponed(segment);
     }
-    return { ...selection, pairs: kept, isQuick: true };
+    return { ...selection, pairs: pairs.filter((pair) => !isPostponed(pair)), isQuick: true };
   }
 
   /**
@@ -87,7 +82,8 @@ export class PairCoverage {
     precheck?: (tally: Tally, selection: RecordedSelection) => Promise<StateTask>,
   ): Promise<void> {
     const { tally, findings } = this.#search;
-    for (const { invariant } of await session.enter(selection.state))
+    const violations = await session.enter(selection.state);
+    for (const { invariant } of violations)
       tally.markUnknown(
         [],
         `The invariant "${invariant}" is violated by the recording itself, before any race`,
@@ -104,32 +100,28 @@ export class PairCoverage {
     this.#recordResults(selection, stateTally);
   }
 
-  /**
-   * Allows each open pair one more attempt, unless one of its requests has left a transaction open or changes files.
-   * Returns the segments that a rerun must race for these pairs and for the untested singles. A segment may be listed
-   * several times.
-   *
-   * @param withPostponed whether to list the segments of pairs that were only postponed
-   */
-  reopen(withPostponed = true): SegmentId[] {
-    const { leakingRoutes } = this.#search.findings;
+  /** Allows the open pairs one more attempt. Returns the segments with those pairs or untested singles, for a rerun. */
+  prepareRerun({ includesPostponed }: { includesPostponed: boolean }): SegmentId[] {
+    const { findings, fileWriters } = this.#search;
+    const mustNotBeSent = (name: string): boolean =>
+      findings.leakingRoutes.has(toRouteName(name)) || fileWriters.isExcluded(name);
     const segments: SegmentId[] = [];
     for (const progress of this.#progressByKey.values()) {
       const { pair, open } = progress;
-      if (open === undefined || pair.some((name) => leakingRoutes.has(toRouteName(name)))) continue;
-      if (pair.some(this.#search.fileWriters.has)) continue;
+      if (open === undefined || pair.some(mustNotBeSent)) continue;
       progress.allowOneMoreAttempt();
-      if (withPostponed || !open.isPostponed) segments.push(open.segment);
+      if (includesPostponed || !open.isPostponed) segments.push(open.segment);
     }
     return [...segments, ...this.#lostSingles.values()];
   }
 
   /** Records a segment whose data cannot be restored, as after a change of the schema. Its pairs become open. */
   readonly addLostSegment = (lostSegment: Segment, reason: string): void => {
-    for (const { state, pairs, singles, segment } of this.#select(lostSegment)) {
+    for (const { state, pairs, singles, segment } of this.#selectRemaining(lostSegment)) {
       const { name } = state.writer;
       const unknownReasons = [{ requests: [name], sentence: describeUnraced(name, reason) }];
-      for (const pair of pairs) this.#findProgress(state, pair, segment).markLost(segment, unknownReasons);
+      for (const pair of pairs)
+        this.#getOrCreateProgress(state, pair, segment).markLost(segment, unknownReasons);
       for (const single of singles) this.#lostSingles.set(single, segment);
     }
   };
@@ -147,35 +139,41 @@ export class PairCoverage {
 
   /** Marks everything that is still open as unknown in the search's tally. Call this once, at the end. */
   reportOpenPairs(): void {
-    const { tally, options, fileWriters, profile } = this.#search;
+    const { tally, fileWriters } = this.#search;
     for (const { pair, open } of this.#progressByKey.values()) {
-      if (open === undefined || pair.some(fileWriters.has)) continue;
+      if (open === undefined || pair.some(fileWriters.isExcluded)) continue;
+      // A pair that is planned and never finished appears as unknown in the report.
       tally.plan([pair], []);
       for (const { requests, sentence } of open.unknownReasons) tally.markUnknown(requests, sentence);
     }
-    const { only } = options.settings;
-    for (const [name, reason] of this.#unracedReasonsByName) {
-      const isSelected = only === undefined || only.flat().includes(name);
-      if (!isSelected || profile.ignored.isIgnored(name)) continue;
-      if (!this.#racedWriters.has(name)) tally.markUnknown([name], describeUnraced(name, reason));
-    }
-    // Such a route is untested even if some of its requests were raced.
-    for (const [route, reason] of fileWriters.reasons) {
-      const isSelected = only?.flat().some((name) => fileWriters.toRoute(name) === route) ?? true;
-      if (isSelected && !profile.ignored.isIgnored(route))
-        tally.markUnknown([route], describeUnraced(route, reason));
-    }
+    this.#reportUnracedRequests();
+  }
+
+  #reportUnracedRequests(): void {
+    const { tally, options, fileWriters, profile } = this.#search;
+    const selectedNames = options.settings.only?.flat();
+    const report = (name: string, reason: string, selected: readonly string[] | undefined): void => {
+      const isSelected = selected === undefined || selected.includes(name);
+      if (isSelected && !profile.ignored.isIgnored(name))
+        tally.markUnknown([name], describeUnraced(name, reason));
+    };
+    for (const [name, reason] of this.#unracedReasonsByName)
+      if (!this.#racedWriters.has(name)) report(name, reason, selectedNames);
+    // A route that changes files is untested even if some of its requests were raced.
+    const selectedRoutes = selectedNames?.map((name) => fileWriters.toRoute(name));
+    for (const [route, reason] of fileWriters.exclusionReasons) report(route, reason, selectedRoutes);
   }
 
   /** Throws a UsageError if `--only` names a request that was never seen. */
   assertOnlyIsKnown(): void {
     assertKnownRequests(
-      [...this.#knownNames, ...this.#search.fileWriters.reasons.keys()],
+      [...this.#knownNames, ...this.#search.fileWriters.exclusionReasons.keys()],
       this.#search.options.settings,
     );
   }
 
-  #select({ states, isFull, file, end }: Segment): RecordedSelection[] {
+  /** Returns the segment's pairs and singles that still need a race. It also learns the names of the requests. */
+  #selectRemaining({ states, isFull, file, end }: Segment): RecordedSelection[] {
     const { tally, options, fileWriters } = this.#search;
     if (isFull)
       tally.markUnknown(
@@ -183,23 +181,27 @@ export class PairCoverage {
         `The recording has more than ${formatCount(PAIRS_MAX)} pairs; record fewer tests`,
       );
     const segment = { file, end };
+    // A lost segment is selected but never planned, so `#plannedSingles` itself must not change here.
     const takenSingles = new Set(this.#plannedSingles);
-    return states.flatMap((state) => {
+    const selections: RecordedSelection[] = [];
+    for (const state of states) {
       this.addKnownNames(Object.keys(state.requests));
       const selection = selectTrials(state, options.settings);
       const pairs = selection.pairs.filter((pair) => this.#isWorthRacing(state, pair, segment));
       const singles = selection.singles.filter(
-        (name) => !takenSingles.has(identifySingle(name, state)) && !fileWriters.has(name),
+        (name) => !takenSingles.has(identifySingle(name, state)) && !fileWriters.isExcluded(name),
       );
       for (const name of singles) takenSingles.add(identifySingle(name, state));
-      return pairs.length + singles.length === 0 ? [] : { state, pairs, singles, segment };
-    });
+      if (pairs.length > 0 || singles.length > 0) selections.push({ state, pairs, singles, segment });
+    }
+    return selections;
   }
 
   #isWorthRacing(state: RecordedState, pair: Pair, segment: SegmentId): boolean {
     const { score } = findOccurrence(state, pair);
-    const isWanted = this.#findProgress(state, pair, segment).isWorthRacing(score);
-    return isWanted && !pair.some((name) => this.#isIgnored(name) || this.#search.fileWriters.has(name));
+    const isExcluded = (name: string): boolean =>
+      this.#isIgnored(name) || this.#search.fileWriters.isExcluded(name);
+    return this.#getOrCreateProgress(state, pair, segment).isWorthRacing(score) && !pair.some(isExcluded);
   }
 
   /** Moves the verdicts of one starting state into the search's tally, and leaves the pairs without a verdict open. */
@@ -213,12 +215,12 @@ export class PairCoverage {
     if (pairs.length === 0)
       for (const { requests, sentence } of unknownReasons) tally.markUnknown(requests, sentence);
     for (const pair of pairs) {
-      const progress = this.#findProgress(state, pair, segment);
+      const progress = this.#getOrCreateProgress(state, pair, segment);
       const { partner, score } = findOccurrence(state, pair);
       const result = results.find(({ requests }) => requests === pair);
       if (result === undefined) {
-        // The writer's partner does not work from this state, so there was nothing to race. If it was refused in the
-        // recording too, this progress belongs to this segment alone, and another attempt would end alike.
+        // The search has dropped the pair, because the writer's partner never succeeds from this state. If the partner
+        // was refused in the recording too, another attempt would end alike.
         tally.dropPair(pair);
         progress.markUnworkable(segment, { isFinal: partner.outcome === 'refused' });
       } else if (result.state === 'unknown') {
@@ -244,8 +246,8 @@ export class PairCoverage {
     return options.settings.tests !== undefined && profile.ignored.isIgnored(name);
   }
 
-  /** Occurrences of a pair share their progress if the same request begins them, with the same kind of change. */
-  #findProgress(state: RecordedState, pair: Pair, segment: SegmentId): PairProgress {
+  /** Occurrences of a pair share their progress if their writers have the same name and the same effect. */
+  #getOrCreateProgress(state: RecordedState, pair: Pair, segment: SegmentId): PairProgress {
     const occurrence = findOccurrence(state, pair);
     const { writer } = occurrence;
     // Each test of a refusal may exercise another check, such as a unique address or a unique phone number. So a pair

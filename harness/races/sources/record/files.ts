@@ -17,6 +17,6 @@ export async function whileWatchingFiles<T>(
     listPids: () => programs.flatMap(({ listPids }) => listPids()),
     programs,
   });
-  fileWriters.use(programs.length === 0 ? undefined : watch);
-  return work().finally(() => fileWriters.use(undefined));
+  fileWriters.setWatch(programs.length === 0 ? undefined : watch);
+  return work().finally(() => fileWriters.setWatch(undefined));
 }

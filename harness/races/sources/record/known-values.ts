@@ -104,7 +104,7 @@ export class KnownValues {
    */
   learnFromLookups(readings: readonly Reading[], candidates: readonly string[]): void {
     for (const { picks } of readings.filter(isLookup))
-      for (const [column, values] of Object.entries({ ...picks })) {
+      for (const [column, values] of Object.entries(picks ?? {})) {
         if (!LOOKUP_COLUMN.test(column)) continue;
         for (const value of values) if (candidates.includes(value)) this.#learnId(value);
       }

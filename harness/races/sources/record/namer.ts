@@ -59,7 +59,7 @@ export class RequestNamer {
   readonly #knownSubjects = new Set<string>();
   /** Maps a name to the first literal names, such as `POST /rooms/oak/bookings`, for which it stands. */
   readonly #variantsByName = new Map<string, string[]>();
-  /** How many requests have had each shape. See `#countOccurrence`. */
+  /** How many requests have had each shape. See `#takeOccurrenceKey`. */
   readonly #countsByShape = new Map<string, number>();
 
   constructor(options: NamerOptions, testFile: string) {
@@ -75,18 +75,19 @@ export class RequestNamer {
     // The literal name still has the row names. It is kept if the user refers to it, as in `--only`.
     const literalName = formatName(request.routeParts);
     const name = routes.pick(formatName(this.#replaceRowNames(request)), literalName);
-    const variant = name === literalName ? '' : `${this.#testFile} ${this.#numberVariant(name, literalName)}`;
-    const occurrence = this.#countOccurrence(request);
-    if (isRerun) return { name: routes.recall(name, occurrence), variant };
-    routes.remember(name, occurrence);
+    const hasRowName = name !== literalName;
+    const variant = hasRowName ? `${this.#testFile} ${this.#numberVariant(name, literalName)}` : '';
+    const occurrenceKey = this.#takeOccurrenceKey(request);
+    if (isRerun) return { name: routes.recall(name, occurrenceKey), variant };
+    routes.remember(name, occurrenceKey);
     return { name, variant };
   }
 
   /**
-   * Returns a key by which a rerun recognises the request even if its path has a random word. The key means something
-   * like "the second POST in this file that has three parts in its path, and uses the tables `room` and `booking`".
+   * Counts the request, and returns a key by which a rerun recognises it even if its path has a random word. The key
+   * means "the second POST in this file that has three parts in its path, and uses the tables `room` and `booking`".
    */
-  #countOccurrence({ method, operation, routeParts, readings }: UnnamedRequest): string {
+  #takeOccurrenceKey({ method, operation, routeParts, readings }: UnnamedRequest): string {
     const tables = [...new Set(readings.flatMap(listTableStems))].sort();
     const shape = JSON.stringify([method, operation, routeParts.length, tables]);
     const count = (this.#countsByShape.get(shape) ?? 0) + 1;
@@ -100,7 +101,7 @@ export class RequestNamer {
     return variants.includes(literalName) ? variants.indexOf(literalName) : SHARED_VARIANT;
   }
 
-  /** Returns the parts of the route with `:id` for each row name. */
+  /** Returns the parts of the route with `:id` for each row name, and learns the subjects that the request shows. */
   #replaceRowNames(request: UnnamedRequest): string[] {
     const { routeParts, pathParts, readings } = request;
     const tables = summarizeTables(request);
@@ -186,7 +187,7 @@ export function isLookup({ tables = [] }: Reading): boolean {
 /** Returns the stems of the tables in statements such as `SELECT id FROM room WHERE short_name = 'oak'`. */
 function listTablesSearchedFor(word: string, readings: readonly Reading[]): string[] {
   const picksRowByWord = ({ picks }: Reading): boolean =>
-    Object.entries({ ...picks }).some(
+    Object.entries(picks ?? {}).some(
       ([column, values]) => values.includes(word) && !KIND_COLUMN.test(column),
     );
   return readings.filter((reading) => isLookup(reading) && picksRowByWord(reading)).flatMap(listTableStems);

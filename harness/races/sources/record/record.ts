@@ -52,7 +52,7 @@ export async function recordRequests(options: RecordOptions): Promise<RecordingR
   let processes: Group | undefined;
 
   async function recordRequest(forward: () => Promise<Exchange>): Promise<void> {
-    await fileWriters.observe(() => recorder.record(forward));
+    await fileWriters.whileRecording(() => recorder.record(forward));
     say(`recording: ${recorder.progress}`, 'routine');
     await afterRequest?.(processes);
   }

@@ -42,7 +42,8 @@ interface RecorderOptions extends ReaderOptions {
 /** One request's changes according to the log, or an action that cannot be undone, as in "ran DROP TABLE guest". */
 type LogResult =
   | { readonly kind: 'read'; readonly changes: Change[] }
-  | { readonly kind: 'irreversible'; readonly action: string };
+  | { readonly kind: 'irreversible'; readonly action: string }
+  | { readonly kind: 'unread' };
 
 /** The start of a request that was recorded without the log. No undo can reach it. */
 const NO_POSITION: Position = [];
@@ -89,26 +90,24 @@ export class Recorder {
   }
 
   /**
-   * Sends one request and records it. Calls must not overlap.
-   *
-   * @param canUseLog false if the log would have to wait for a lock of an open transaction. The request is then named,
-   *   but its changes are not read, and it is not raced.
+   * Sends one request and records it. Calls must not overlap. Pass `canReadLog: false` if the log would have to wait
+   * for the lock of an open transaction. The request is then named, but it is not raced.
    */
-  async record(send: () => Promise<Exchange>, canUseLog = true): Promise<RecordedRequest> {
+  async record(send: () => Promise<Exchange>, { canReadLog = true } = {}): Promise<RecordedRequest> {
     const { settle, onUnraced } = this.#options;
-    const start = canUseLog ? await this.#markLog() : NO_POSITION;
+    const start = canReadLog ? await this.#markLogAndCheckSchema() : NO_POSITION;
     const begunMs = Date.now();
     const exchange = await send();
     const readings = await settle();
-    const logResult = canUseLog ? await this.#readLog(start) : undefined;
-    const changes = logResult?.kind === 'read' ? logResult.changes : [];
+    const logResult: LogResult = canReadLog ? await this.#readLog(start) : { kind: 'unread' };
+    const changes = logResult.kind === 'read' ? logResult.changes : [];
     const request = this.#reader.read(exchange, start, changes, begunMs, readings);
     this.requestCount++;
     if (request.outcome === 'refused' || request.outcome === 'failed') this.#refusedOrFailedCount++;
     if (request.outcome === 'unfinished' && request.mayWrite) onUnraced(request.name, UNFINISHED_REASON);
-    if (logResult?.kind === 'irreversible')
+    if (logResult.kind === 'irreversible')
       onUnraced(request.name, `it ${logResult.action}, which cannot be undone`);
-    if (logResult?.kind === 'read' && request.mayWrite) this.#addToSegment(request);
+    if (logResult.kind === 'read' && request.mayWrite) this.#addToSegment(request);
     return request;
   }
 
@@ -125,12 +124,10 @@ export class Recorder {
 
   /** Ends the current segment, and returns it for racing. If it turns out to be lost, the result has no states. */
   async finishSegment(): Promise<Segment> {
-    // Marking the log discards the segment if the schema has changed since its last request.
-    if (this.#segmentStart !== undefined) await this.#markLog();
+    if (this.#segmentStart !== undefined) await this.#markLogAndCheckSchema();
     return this.#takeSegment();
   }
 
-  /** Ends the current segment, and reports it as lost. */
   discardSegment(reason: string): void {
     this.#options.onLost(this.#takeSegment(), reason);
   }
@@ -145,7 +142,7 @@ export class Recorder {
   }
 
   /** Returns the log's present position. If the schema has changed since the segment began, the segment is lost. */
-  async #markLog(): Promise<Position> {
+  async #markLogAndCheckSchema(): Promise<Position> {
     const { log } = this.#options;
     const position = await log.mark();
     if (this.#segmentStart === undefined) return position;

@@ -54,7 +54,6 @@ export interface ReaderOptions extends NamerOptions {
   readonly noise: Noise;
 }
 
-/** The values that a request sends. */
 interface RequestValues {
   /** The parts of the path between its slashes, as they were sent. */
   readonly encodedParts: readonly string[];
@@ -97,11 +96,16 @@ export class RequestReader {
   ): RecordedRequest {
     const index = this.#requestCount++;
     const writes = this.#dropNoise(changes, begunMs);
-    const values = parseValues(request);
-    const { encodedParts, pathParts, credentials } = values;
+    const { encodedParts, pathParts, fields, credentials, plainValues } = parseValues(request);
+    const sentValues = new Set([...plainValues, ...credentials]);
+    const known = this.#known;
+    const dependsOnIndex = known.findLatestCreator(sentValues);
     // The request's own ids and secrets are learned before it is named, because they may be in its own path.
-    const { dependsOnIndex, grants, writtenIds } = this.#learn(values, { index, response, writes, readings });
-    const sentIds = values.plainValues.filter((value) => this.#known.isId(value));
+    known.learnFromRequest(credentials, fields);
+    const grants = response === undefined ? [] : known.learnFromResponse(response);
+    const writtenIds = writes.flatMap((change) => known.learnFromRow(change, index, sentValues));
+    known.learnFromLookups(readings, pathParts);
+    const sentIds = plainValues.filter((value) => known.isId(value));
 
     const operation = findGraphqlOperation(request);
     const isReadingRequest = operation ? !operation.isMutation : READING_METHODS.includes(request.method);
@@ -149,27 +153,6 @@ export class RequestReader {
     return [...Map.groupBy(changes, ({ table }) => table).values()]
       .filter((tableChanges) => this.#options.noise.hasEffect({ ...observation, changes: tableChanges }))
       .flat();
-  }
-
-  /** Learns the ids and secrets of a request, and returns what they tell about the request. */
-  #learn(
-    { pathParts, fields, credentials, plainValues }: RequestValues,
-    work: {
-      index: number;
-      response: HttpResponse | undefined;
-      writes: Change[];
-      readings: readonly Reading[];
-    },
-  ): Pick<RecordedRequest, 'dependsOnIndex' | 'grants'> & { writtenIds: string[] } {
-    const { index, response, writes, readings } = work;
-    const known = this.#known;
-    const sentValues = new Set([...plainValues, ...credentials]);
-    const dependsOnIndex = known.findLatestCreator(sentValues);
-    known.learnFromRequest(credentials, fields);
-    const grants = response === undefined ? [] : known.learnFromResponse(response);
-    const writtenIds = writes.flatMap((change) => known.learnFromRow(change, index, sentValues));
-    known.learnFromLookups(readings, pathParts);
-    return { dependsOnIndex, grants, writtenIds };
   }
 
   #isId(pathPart: string): boolean {

@@ -3,8 +3,7 @@
  * the data step by step, and races each request from the data on which it was sent.
  *
  * If a change of the schema loses some segments, the tests run again on fresh databases, and are paused at the end of
- * each such segment while it is raced. A paused test may time out, which does no harm, because it has sent its
- * requests.
+ * each such segment while it is raced. A paused test may time out, but it has sent its requests by then.
  */
 import { join } from 'node:path';
 import { fromHere } from '../../../base/shell.ts';
@@ -43,8 +42,8 @@ export async function searchRecorded(search: SearchContext, command: string | tr
         recordAndRace({ search, coverage, session }, command),
       );
       // A second run helps only where a lost segment has pairs that no other segment has covered.
-      const openEnds = coverage.reopen().map(({ end }) => end);
-      const endsToRace = new Set(openEnds.filter((end) => lostEnds.has(end)));
+      const openEnds = coverage.prepareRerun({ includesPostponed: true }).map(({ end }) => end);
+      const endsToRace = new Set(openEnds).intersection(lostEnds);
       // What a person has sent cannot be recorded again.
       if (endsToRace.size > 0 && command !== true) {
         const rerun = (freshSession: AppSession): Promise<void> =>
@@ -89,7 +88,7 @@ async function recordAndRace(run: RecordingRun, command: string | true): Promise
   const raceAll = async (): Promise<void> => {
     for (const selection of selections) await raceAndConfirm(run, selection);
   };
-  await search.fileWriters.guard(raceAll, { isLast: true });
+  await search.fileWriters.whileSendingCopies(raceAll, { isLast: true });
   return lostEnds;
 }
 
@@ -125,7 +124,7 @@ async function rerunWithPauses(
         const selections = coverage.planSegment(await recorder.finishSegment());
         const raceAll = (): Promise<void> =>
           withRedo(session, selections, (selection) => raceAndConfirm(run, selection));
-        await search.fileWriters.guard(raceAll, { isLast: remainingEnds.size === 0 });
+        await search.fileWriters.whileSendingCopies(raceAll, { isLast: remainingEnds.size === 0 });
       });
       if (remainingEnds.size === 0) allRaced.abort();
     },

@@ -101,7 +101,7 @@ export class PairAttempt {
       const trial = await this.#pairSession.trySecond(request);
       if (trial === undefined) continue;
       const isNew = !this.#actsLikeCopy(writerTrial, trial);
-      if (isNew && (await this.#checkInteraction(writerTrial, trial))) return { request, trial };
+      if (isNew && (await this.#testInteraction(writerTrial, trial))) return { request, trial };
       if (acceptsIndependent) lastResort ??= { request, trial };
     }
     return lastResort;
@@ -119,17 +119,16 @@ export class PairAttempt {
   }
 
   /** Two requests that do not affect each other concern different rows, and cannot race. */
-  async #checkInteraction(writerTrial: Trial, candidateTrial: Trial): Promise<boolean> {
-    if (await this.#checkInfluence(writerTrial, candidateTrial)) return true;
-    return this.#checkInfluence(candidateTrial, writerTrial);
+  async #testInteraction(writerTrial: Trial, candidateTrial: Trial): Promise<boolean> {
+    if (await this.#testInfluence(writerTrial, candidateTrial)) return true;
+    return this.#testInfluence(candidateTrial, writerTrial);
   }
 
   /** Sends the requests of two trials in turn, and checks whether the later one gets other replies than alone. */
-  async #checkInfluence(earlierAlone: Trial, laterAlone: Trial): Promise<boolean> {
+  async #testInfluence(earlierAlone: Trial, laterAlone: Trial): Promise<boolean> {
     const names = [earlierAlone.requests[0], laterAlone.requests[0]];
     const serialTrial = await this.#session.run(names, { order: [0, 1] });
-    const laterIndex = 1;
-    const laterStatements = listStatements(serialTrial, laterIndex);
+    const laterStatements = listStatements(serialTrial, 1);
     const changedTables = this.#session.profile.noise.findState(earlierAlone);
     return haveDifferentReplies(laterAlone.sent, laterStatements, changedTables);
   }

@@ -36,7 +36,7 @@ const PRIORITY = {
   /** One request inserts a row after it has read a table from which the other request deletes. */
   orphan: 0.5,
   /** A variant that replaces a value which may not be an id at all. */
-  doubtfulId: 0.25,
+  possibleId: 0.25,
   none: 0,
 };
 
@@ -209,7 +209,7 @@ function listVariantKinds(writer: Sample, memory: RequestMemory): VariantKind[] 
 /** A small number in a field that is not named like an id may be an amount that only happens to equal an id. */
 function rateChangeOfId({ label, value }: Slot): number {
   const isNamedLikeId = IDENTIFYING_FIELD.test(label) || label.endsWith(':id');
-  return SMALL_NUMBER.test(value) && !isNamedLikeId ? PRIORITY.doubtfulId : PRIORITY.plausible;
+  return SMALL_NUMBER.test(value) && !isNamedLikeId ? PRIORITY.possibleId : PRIORITY.plausible;
 }
 
 /** Pairs the writer with each other route whose tables suggest a race, by adapting that route's recorded requests. */

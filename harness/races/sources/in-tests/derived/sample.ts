@@ -192,10 +192,8 @@ export function sharesRow(later: Sample, earlier: Sample): boolean {
   return later.lookups.some((lookup) => changedRows.has(toRowKey(lookup)));
 }
 
-/**
- * Whether undoing writes can bring the data back to where it was before the request. That fails if the request has no
- * position in the log of changes, or if something irreversible, such as DROP TABLE, has happened since.
- */
+/** Whether an undo can restore the data from before the request. It cannot get past an action such as DROP TABLE. */
 export function canUndoTo({ recorded: { start } }: Sample, log: ChangeLog): boolean {
-  return start.length > 0 && log.findBarrier(start) === undefined;
+  const hasLogPosition = start.length > 0;
+  return hasLogPosition && log.findBarrier(start) === undefined;
 }

@@ -48,12 +48,12 @@ export class DerivedSearch {
   /** Yields one round for each pair. Run each round before taking the next, because the time it takes counts. */
   *planRounds(ended: EndedTest, session: AppSession): Generator<Race[]> {
     const plannedPairs = new Set(this.#search.tally.plannedRequests.map(toRequestsKey));
-    for (const pair of this.#listPairs(ended, session)) {
-      const round = [{ state: pair.writer.recorded, run: () => this.#tryPair(pair, ended, session) }];
+    for (const pair of this.#registerPairs(ended, session)) {
       // A replay does not know in which test its pair has failed, so it tries the pair in every test.
-      if (this.#hasSelectedPairs) yield round;
-      else if (this.#isDone(pair) || isCoveredBy(plannedPairs, pair)) continue;
-      else if (this.#allowance.hasTimeFor(pair, ended.pace)) yield round;
+      const mustTry = this.#hasSelectedPairs;
+      if (!mustTry && (this.#isDone(pair) || isCoveredBy(plannedPairs, pair))) continue;
+      if (mustTry || this.#allowance.hasTimeFor(pair, ended.pace))
+        yield [{ state: pair.writer.recorded, run: () => this.#tryPair(pair, ended, session) }];
       else this.#pairsSkippedForTime.add(toPairKey(pair));
     }
   }
@@ -75,7 +75,7 @@ export class DerivedSearch {
       const result = await findings.confirmLeakDuring(session, () => this.#attempt(pair, ended, session));
       if (result?.task !== undefined) await findings.confirm(session, result.task.state);
     };
-    for (const pair of this.#listPairs(ended, session))
+    for (const pair of this.#registerPairs(ended, session))
       if (isPending(toSourceId(pair, ended)))
         yield [{ state: pair.writer.recorded, run: () => confirm(pair) }];
   }
@@ -95,7 +95,8 @@ export class DerivedSearch {
     return this.#search.options.settings.only !== undefined;
   }
 
-  #listPairs({ samples }: EndedTest, session: AppSession): DerivedPair[] {
+  /** Makes the names of the test's derived pairs known to the search, and returns the pairs that may be raced. */
+  #registerPairs({ samples }: EndedTest, session: AppSession): DerivedPair[] {
     const { options, profile, fileWriters } = this.#search;
     const pairs = listDerivedPairs(samples, this.memory, session.log);
     for (const pair of pairs) {
@@ -105,7 +106,9 @@ export class DerivedSearch {
     return pairs.filter((pair) => {
       // The target's `ignore` list holds routes as well as tables.
       const routes = [pair.writer.recorded.name, pair.secondRoute];
-      const isLeftOut = routes.some((route) => profile.ignored.isIgnored(route) || fileWriters.has(route));
+      const isLeftOut = routes.some(
+        (route) => profile.ignored.isIgnored(route) || fileWriters.isExcluded(route),
+      );
       return !isLeftOut && isSelected(toRequestNames(pair), options.settings);
     });
   }
@@ -154,7 +157,7 @@ export class DerivedSearch {
 
   async #race(pair: DerivedPair, task: StateTask, session: AppSession): Promise<void> {
     const search = this.#search;
-    // The race has its own tally of results, which joins the search's tally only if the pair has got a verdict.
+    // The race has its own tally, so that a derived pair without a verdict does not keep the search from passing.
     const tally = new Tally();
     tally.plan(task.pairs, []);
     await searchState(search, session, { ...task, tally, isQuick: !this.#hasSelectedPairs });
