@@ -12,10 +12,13 @@ export const HIDDEN = '***';
 /** What stands for a known value (secrets/registry.ts): its encoding, if any, and its label. */
 export const PLACEHOLDER = /hidden(?:-([a-z\d]+))?\(([\w.-]+)\)/g;
 const HIDDEN_PART = new RegExp(String.raw`hidden(?:-\w+)?\([\w.-]+\)|\*\*\*`);
-/** A pattern may take the punctuation after a value for a part of it. */
+/** A value that is hidden already. It may end in punctuation, because the patterns below can capture that too. */
 const ONLY_PLACEHOLDERS = new RegExp(`^(?:${PLACEHOLDER.source}\\W*)+$`);
 
-/** Stands in for the flag `i`, because case tells `dbPass` from `bypass`. No letter may be escaped or in a class. */
+/**
+ * Makes a part of a pattern case-insensitive. The flag `i` would not do, because only case tells `dbPass` from
+ * `bypass`. The part must have no escaped letter and no letter in a class.
+ */
 function anyCase(pattern: string): string {
   return pattern.replaceAll(/[a-z]/g, (letter) => `[${letter}${letter.toUpperCase()}]`);
 }
@@ -31,13 +34,16 @@ const PASSWORD = `${anyCase(
 )}|${LAST_WORD_PASS}`;
 /** Under these names, a number is not a secret. In capitals, `PASS` is a verdict and `PWD` a directory. */
 const TOKEN = String.raw`${anyCase('token(?!is|iz)')}|(?<![\w-])(?:pass|[pP]wd)${NAME_END}`;
-const NAME = `(?:${PASSWORD}|${TOKEN})`;
+const SECRET_NAME = `(?:${PASSWORD}|${TOKEN})`;
 const NAMES_PASSWORD = new RegExp(PASSWORD);
-const NAMES_SECRET = new RegExp(NAME);
-const ENDS_IN_SECRET = new RegExp(`${NAME}$`);
-const HOLDS_SECRET = new RegExp(String.raw`${NAME}(?:[sS]|[-_]?${anyCase('(?:key|hash|value)')})?\W*$`);
+const NAMES_SECRET = new RegExp(SECRET_NAME);
+const ENDS_IN_SECRET = new RegExp(`${SECRET_NAME}$`);
+const HOLDS_SECRET = new RegExp(
+  String.raw`${SECRET_NAME}(?:[sS]|[-_]?${anyCase('(?:key|hash|value)')})?\W*$`,
+);
 /** A cheap filter that spares most texts the exact patterns. */
 const STEM = /pass|pwd|secret|credential|(?:api|access|private).?key|token/i;
+const MAY_HAVE_SECRET = new RegExp(`${STEM.source}|://|bearer|basic|[?&](?:key|sig|auth|jwt)`, 'i');
 /** In data, these words name evidence, such as the id of a session or a key in a store. */
 const ONLY_IN_HEADERS = /auth(?!or(?!i[sz]ation))|cookie|session|[cx]srf/i;
 const ONLY_IN_VARIABLES = /(?:KEY|^PASS|^PWD|SALT|PEPPER|PRIVATE|(?:^|_)PIN)(?:_|$)/;
@@ -47,9 +53,10 @@ const NO_VALUE = /^(?:|true|false|null|nil|undefined)$/i;
 /** Tokens that are not credentials: fencing tokens, which are numbers, and labels such as `client attempt 3`. */
 const PLAIN_TOKEN = /^[-\d./:]{1,20}[,)\]}]*$|^\w+ .*\d$/;
 
-const MAY_HAVE_SECRET = new RegExp(`${STEM.source}|://|bearer|basic|[?&](?:key|sig|auth|jwt)`, 'i');
+// Each pattern from here on finds a secret in a text by what precedes it, and captures the two separately.
 /** `postgres://user:secret@host` and `https://secret@host`. Before a database's host, a single word is a user. */
 const IN_URL = /(:\/\/[^\s:/@"]*:|\bhttps?:\/\/(?=[^\s:/@"]{8,}@))([^\s/"]+)(?=@)/g;
+/** `Bearer secret` and `Authorization: Token secret`. A word of lower-case letters after them is prose. */
 const IN_HEADER = new RegExp(
   String.raw`(\bBearer |${anyCase('authorization')}\W{1,7}${anyCase('(?:basic|bearer|token)')} )` +
     String.raw`(?![a-z]+(?![\w=]))([\w.~+/=-]{4,})`,
@@ -77,20 +84,20 @@ const IN_INSERT = new RegExp(String.raw`\binsert into .*?(?=${BEFORE_PARAMETERS.
  * escaped in JSON within JSON, and the last is missing if the text was cut.
  */
 const QUOTED = new RegExp(
-  String.raw`(${NAME}\w{0,20}(?:\\?["'])?\s{0,3}` +
+  String.raw`(${SECRET_NAME}\w{0,20}(?:\\?["'])?\s{0,3}` +
     String.raw`(?:=>|[:=]|(?<!(?:${anyCase('tokens?')}|${PASS})\W{0,4}))\s{0,3}(\\?["'\x60]))` +
     String.raw`(?![\s,:;)}\]])((?:(?!\2)(?:\\.|.))*)(?=\2|(?<=[:=]\s{0,3}\2\3)$)`,
   'gm',
 );
 /** `password=secret`, as in connection strings and variables. */
-const ASSIGNED = new RegExp(String.raw`(${NAME}\w{0,20}=(?!>))([^\s&;'"\x60$\\]+)`, 'g');
+const ASSIGNED = new RegExp(String.raw`(${SECRET_NAME}\w{0,20}=(?!>))([^\s&;'"\x60$\\]+)`, 'g');
 /** A number in JSON, or a word with letters and digits. Other words are prose, as in `invalid token: expired`. */
 const AFTER_COLON = new RegExp(
-  String.raw`(${NAME}\w{0,20}(?:": ?(?=\d)|: ?(?=[\w.+/-]{0,200}(?:[a-zA-Z]\d|\d[a-zA-Z]))))([\w.+/=-]+)`,
+  String.raw`(${SECRET_NAME}\w{0,20}(?:": ?(?=\d)|: ?(?=[\w.+/-]{0,200}(?:[a-zA-Z]\d|\d[a-zA-Z]))))([\w.+/=-]+)`,
   'g',
 );
 /** Shorter cookies and words of headers are settings, such as a language. */
-const SECRET_MIN = 8;
+const HEADER_SECRET_LENGTH_MIN = 8;
 
 /** Whether values under this name can be secret. */
 export function namesSecret(name: string): boolean {
@@ -121,7 +128,7 @@ export function listCredentials([name, header]: readonly [string, string]): stri
   const values = header.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' ');
   return values
     .flatMap((value) => [value, ...value.split(/%[\dA-F]{2}|[.:|]/)])
-    .filter(({ length }) => length >= SECRET_MIN);
+    .filter(({ length }) => length >= HEADER_SECRET_LENGTH_MIN);
 }
 
 /** @param name of an environment variable, in capitals */
@@ -151,7 +158,7 @@ export function nameField(row: object, field: string): string {
 /** Undefined unless the text is the name of a secret setting. */
 function nameSetting(text: unknown): string | undefined {
   if (typeof text !== 'string' || !/^[\w.:-]{1,100}$/.test(text) || !namesSecret(text)) return undefined;
-  // A name such as `password_min_length` only mentions a secret. It is judged like `token`, so a number stays visible.
+  // `password_min_length` only mentions a secret. Under the name `token`, `isSecret` leaves a number visible.
   return ENDS_IN_SECRET.test(text) ? text : 'token';
 }
 
@@ -163,21 +170,21 @@ export function listSecretSettings(sql: string, parameters: readonly string[] = 
     parameters.length === 0 || sql.includes('$1') ? sql : sql.replaceAll('?', () => `$${++count}`);
   const cells = listSqlValues(numbered).map(({ text, literal, names }) => ({
     names,
+    // The text of a parameter is `$1`, `$2` and so on.
     value: literal ?? parameters.at(Number(text.slice(1)) - 1) ?? '',
   }));
-  const labels = cells.filter(({ names }) => SETTING.name.test(names));
-  const values = cells.filter(({ names }) => SETTING.value.test(names));
+  const nameCells = cells.filter(({ names }) => SETTING.name.test(names));
+  const valueCells = cells.filter(({ names }) => SETTING.value.test(names));
   return cells.flatMap((cell, at) => {
     const name = nameSetting(cell.value);
     if (name === undefined) return [];
-    const row = labels.indexOf(cell);
-    const listValuesOfSetting = (): typeof cells => {
-      // An INSERT without columns, whose values get all words of the statement as their names.
-      if (/\bvalues\b/.test(cell.names)) return name === cell.value ? cells.slice(at + 1, at + 2) : [];
-      if (row < 0) return [];
-      return labels.length === values.length ? [values[row]] : values;
-    };
-    return listValuesOfSetting().flatMap(({ value }) => (isSecret(name, value) ? value : []));
+    const row = nameCells.indexOf(cell);
+    // In an INSERT without columns, `names` has all words of the statement, and the value follows the setting's name.
+    const lacksColumns = /\bvalues\b/.test(cell.names);
+    let candidates: typeof cells = [];
+    if (lacksColumns) candidates = ENDS_IN_SECRET.test(cell.value) ? cells.slice(at + 1, at + 2) : [];
+    else if (row >= 0) candidates = nameCells.length === valueCells.length ? [valueCells[row]] : valueCells;
+    return candidates.map(({ value }) => value).filter((value) => isSecret(name, value));
   });
 }
 
@@ -196,23 +203,23 @@ export function hidePasswords(text: string, replace = mask): string {
   return text
     .replaceAll(IN_URL, hidePassword)
     .replaceAll(IN_HEADER, hidePassword)
-    .replaceAll(BASIC_LOGIN, (all, scheme: string, login: string) =>
-      decodeLogin(login) === undefined ? all : hidePassword(all, scheme, login),
+    .replaceAll(BASIC_LOGIN, (match, scheme: string, login: string) =>
+      decodeLogin(login) === undefined ? match : hidePassword(match, scheme, login),
     )
     .replaceAll(IN_FORM, hideNamed)
     .replaceAll(
       IN_SETTING,
       (_, start: string, name: string, _quote, value: string) => start + hide(nameSetting(name) ?? '', value),
     )
-    .replaceAll(IN_PAIR, (all, start: string, _, name: string, value: string) =>
-      ENDS_IN_SECRET.test(name) ? start + hide(name, value) : all,
+    .replaceAll(IN_PAIR, (match, start: string, _, name: string, value: string) =>
+      ENDS_IN_SECRET.test(name) ? start + hide(name, value) : match,
     )
     .replaceAll(
       IN_KEY,
       (_, names: string, values: string) => `(${names})=(${hideInKey(names, values, hide)})`,
     )
     .replaceAll(IN_INSERT, (sql) => hideInSql(sql, replace))
-    .replaceAll(QUOTED, (all, name: string, _, value: string) => hideNamed(all, name, value))
+    .replaceAll(QUOTED, (match, name: string, _, value: string) => hideNamed(match, name, value))
     .replaceAll(ASSIGNED, hideNamed)
     .replaceAll(AFTER_COLON, hideNamed);
 }
@@ -236,6 +243,7 @@ export function decodeLogin(base64: string): string | undefined {
 function hideInKey(names: string, values: string, hide: (name: string, value: string) => string): string {
   const columns = names.split(', ');
   const parts = values.split(', ');
+  // A value with a comma makes it impossible to pair values with columns, so all are hidden together.
   if (columns.length !== parts.length) return hide(names, values);
   return parts.map((part, at) => hide(columns[at], part)).join(', ');
 }
@@ -266,7 +274,7 @@ export function hideSecrets(value: Json): Json {
 const plainFields = new Set<string>();
 const PLAIN_FIELDS_MAX = 1000;
 
-function noteIfPlain(field: string): void {
+function cacheIfPlain(field: string): void {
   if (plainFields.size >= PLAIN_FIELDS_MAX || !/^[a-zA-Z]+$/.test(field)) return;
   if (!namesSecret(field) && !SETTING.value.test(field)) plainFields.add(field);
 }
@@ -277,7 +285,6 @@ function noteIfPlain(field: string): void {
  *
  * @param name the name of the nearest enclosing secret field, followed by the names of the fields below it. Empty
  * outside secret fields.
- *
  * @param rename changes the name of a field, unless the name has only letters
  */
 export function mapScalars(
@@ -301,10 +308,12 @@ export function mapScalars(
   for (const field in value) {
     const part: unknown = value[field as keyof object];
     const isPlain = plainFields.has(field);
-    const judgedName = isPlain ? field : nameField(value, field);
-    const isSecretField = !isPlain && namesSecret(judgedName);
-    const innerName = isSecretField ? judgedName : name && `${name} ${field}`;
-    if (!isPlain) noteIfPlain(field);
+    let innerName = name === '' ? '' : `${name} ${field}`;
+    if (!isPlain) {
+      const fieldName = nameField(value, field);
+      if (namesSecret(fieldName)) innerName = fieldName;
+      cacheIfPlain(field);
+    }
     const changed = mapScalars(part, innerName, change, rename);
     if (!Object.is(changed, part)) (copy ??= { ...value })[field] = changed;
     isRenamed ||= !isPlain && rename !== undefined && rename(field) !== field;

@@ -77,9 +77,12 @@ class HistoryRecorder implements Recorder {
     const violation = this.#processes.take(operation, operation.index);
     if (violation !== undefined)
       throw new Error(`${this.#name}: entry ${operation.index}: ${violation.message}`);
-    const line = this.#sink && formatLine(hideInEntry(operation, this.#secretOptions));
-    this.packed.add(operation, line?.length);
-    if (line === undefined) return operation;
+    if (this.#sink === undefined) {
+      this.packed.add(operation);
+      return operation;
+    }
+    const line = formatLine(hideInEntry(operation, this.#secretOptions));
+    this.packed.add(operation, line.length);
     this.#lines += line;
     if (!this.#isHeld) this.flush();
     return operation;
@@ -140,9 +143,7 @@ export function openRecorder(path: string, isSimulated = false): Recorder {
   );
 }
 
-/**
- * @param name how errors refer to the sink
- */
+/** @param name how errors refer to the sink */
 export function recordTo(name: string, sink: RecorderSink, isSimulated = false): Recorder {
   return new HistoryRecorder(name, sink, isSimulated);
 }

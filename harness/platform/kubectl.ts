@@ -38,6 +38,7 @@ export class Kubectl {
    * stay inside it, because a login may need the terminal.
    */
   #detachedEnvironment: NodeJS.ProcessEnv | undefined;
+  /** The calls that are starting, and those that wait in `#waiting` for their turn. */
   #starting = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -64,10 +65,11 @@ export class Kubectl {
   }
 
   /** Throws unless the cluster responds and the user has these rights, such as `list pods` or `get pods/log`. */
-  async requireRights([first, ...others]: readonly string[], otherRemedy = ''): Promise<void> {
+  async requireRights(rights: readonly string[], otherRemedy = ''): Promise<void> {
     // One call goes first, so that the user logs in only once.
-    const missing = await this.#findMissingRight(first);
-    missing.push(...(await Promise.all(others.map((right) => this.#findMissingRight(right)))).flat());
+    const allowed = [await this.#isAllowed(rights[0])];
+    allowed.push(...(await Promise.all(rights.slice(1).map((right) => this.#isAllowed(right)))));
+    const missing = rights.filter((_, at) => !allowed[at]);
     if (missing.length > 0)
       throw new UsageError(
         `${this.#option}: in the namespace ${this.namespace}, the user of ${this.context} may not ` +
@@ -80,11 +82,11 @@ export class Kubectl {
     this.#detachedEnvironment = variables;
   }
 
-  async #findMissingRight(right: string): Promise<string[]> {
+  async #isAllowed(right: string): Promise<boolean> {
     const words = right.replace('/', ' --subresource=').split(' ');
     const { ok, stdout, reason } = await this.call(['auth', 'can-i', ...words]);
-    if (ok) return [];
-    if (stdout.startsWith('no')) return [right];
+    if (ok) return true;
+    if (stdout.startsWith('no')) return false;
     throw new HarnessError(
       `the cluster of the context ${this.context} cannot be used: ${reason}. Check your connection and login`,
     );

@@ -53,15 +53,11 @@ export function compileModule(file: string): Compiled | undefined {
 
 /** For a file that is an ES module, although its lines do not show that. */
 export function compileAsModule(file: string, text: string): string {
-  return transform(file, text, {
-    ...compileOptions(file),
-    keepNames: true,
-    banner: REQUIRE_BANNER,
-    format: 'esm',
-  });
+  const options = { ...compileOptions(file), keepNames: true, banner: REQUIRE_BANNER };
+  return transform(file, text, { ...options, format: 'esm' });
 }
 
-/** For a command that compiles to CommonJS. Unlike in an ES module, `module` is real there. */
+/** For a command that compiles to CommonJS. There `module` exists, so it must not be replaced by `false`. */
 export function compileAsCommonJs(
   file: string,
   text: string,
@@ -76,7 +72,8 @@ export const keepLocations: Esbuild.Plugin = {
   name: 'keep-locations',
   setup(bundler) {
     bundler.onLoad({ filter: SCRIPT, namespace: 'file' }, ({ path }) => {
-      const text = isSplitbrainFile(path) ? '' : readFileSync(path, 'utf8');
+      if (isSplitbrainFile(path)) return undefined;
+      const text = readFileSync(path, 'utf8');
       const mayNeedMetadata =
         text.includes('@') && TYPESCRIPT.test(path) && readTsconfig(path).metadataProject;
       if (!USES_LOCATION.test(text) && !mayNeedMetadata) return undefined;

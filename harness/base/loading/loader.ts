@@ -34,7 +34,7 @@ export type Exports = Readonly<Record<string, unknown>>;
 const PROLOGUE = /^(?:#!.*\n)?(?:\n?"use \w+";)*/;
 
 /** The users' modules by URL. A module that Node.js runs as it is has no code here. */
-const modules = new Map<string, Compiled | undefined>();
+const userModules = new Map<string, Compiled | undefined>();
 /** The code that Node.js got from the hook. It lacks the modules that a test runner had loaded before. */
 const servedSources = new Map<string, string>();
 /** CommonJS modules with parameters, by URL. */
@@ -57,16 +57,14 @@ export async function importUserModule(url: string): Promise<Exports> {
       requireWithParameters(url, cache, () => requireUserModule(url)),
     );
   }
-  // An import cannot be aborted, and has nothing to clean up.
+  // An import cannot be aborted, so it is abandoned if the module calls `process.exit()`.
   const exports = await guardExit<unknown>((refused) => Promise.race([once(refused, 'abort'), import(url)]));
   return unwrapCommonJs(exports as Exports);
 }
 
 function isCommonJs(url: string): boolean {
-  return (
-    parameterizedModules.has(url) ||
-    (modules.get(url) ?? compileModule(fileURLToPath(url)))?.format !== 'module'
-  );
+  if (parameterizedModules.has(url)) return true;
+  return (userModules.get(url) ?? compileModule(fileURLToPath(url)))?.format !== 'module';
 }
 
 /** Loads a user's module synchronously, which works if it has no top-level await. Throws like `require`. */
@@ -90,7 +88,7 @@ export function canReloadUserModules(): boolean {
 /** Makes the next import of each of a user's modules run it again. Packages stay as they are. */
 export function forgetUserModules(): void {
   generation++;
-  modules.clear();
+  userModules.clear();
   servedSources.clear();
 }
 
@@ -127,12 +125,13 @@ export function registerLoader(): void {
       if (!found.url.startsWith('file:')) return found;
       recordLoadedFile(fileURLToPath(found.url));
       const { parentURL = '' } = context;
-      if (parentURL !== import.meta.url && !modules.has(parentURL)) return found;
+      const isUserImport = parentURL === import.meta.url || userModules.has(parentURL);
+      if (!isUserImport) return found;
       const current = compileInGeneration(found, context);
       return redirectToFacade(specifier, context, current) ?? current;
     },
     load(url, context, next) {
-      const code = modules.get(url);
+      const code = userModules.get(url);
       if (code === undefined) return next(url, context);
       module.setSourceMapsSupport(true, module.getSourceMapsSupport());
       const source = code.format === 'commonjs' && isImport(context) ? useRealRequire(code) : code.source;
@@ -156,7 +155,7 @@ const resolve: ResolveHookSync = (specifier, context, next) => {
   // Without this error, Node.js would report that the package splitbrain does not exist.
   if (/^splitbrain\/(?!package\.json$)/.test(specifier)) throw new Error(explainUnknownEntry(specifier));
   const { parentURL = '' } = context;
-  if (!modules.has(parentURL) || module.isBuiltin(specifier)) return next(specifier, context);
+  if (!userModules.has(parentURL) || module.isBuiltin(specifier)) return next(specifier, context);
   const resolveFile = (file: string): ResolveFnOutput =>
     next(isImport(context) ? pathToFileURL(file).href : file, context);
   const source = resolveSource(specifier, fileURLToPath(parentURL));
@@ -185,29 +184,30 @@ export function isUserFile(file: string): boolean {
 export function compileUserModule(url: string): Compiled | undefined {
   const file = fileURLToPath(url);
   if (isSplitbrainFile(file) || !isUserFile(file)) return undefined;
-  if (!modules.has(url)) modules.set(url, compileModule(file));
-  return modules.get(url);
+  if (!userModules.has(url)) userModules.set(url, compileModule(file));
+  return userModules.get(url);
 }
 
 /** Compiles a user's module. After `forgetUserModules`, it also gives the module a new URL, so that it runs again. */
 function compileInGeneration(found: ResolveFnOutput, context: ResolveHookContext): ResolveFnOutput {
   const code = compileUserModule(found.url);
-  if (!modules.has(found.url)) return found;
+  if (!userModules.has(found.url)) return found;
   const isCachedByUrl = code?.format === 'module' && isImport(context);
   isReloadable &&= isCachedByUrl;
   if (generation === 0 || !isCachedByUrl) return found;
   const url = `${found.url}#${generation}`;
-  modules.set(url, code);
+  userModules.set(url, code);
   return { ...found, url };
 }
 
+/** Undefined unless the import needs a facade, a generated module that adapts its exports (interop.ts). */
 function redirectToFacade(
   specifier: string,
   context: ResolveHookContext,
   found: ResolveFnOutput,
 ): ResolveFnOutput | undefined {
   const { parentURL = '' } = context;
-  const code = modules.get(parentURL);
+  const code = userModules.get(parentURL);
   if (code === undefined || !isImport(context) || context.importAttributes.type !== undefined)
     return undefined;
   const request = { specifier, importer: fileURLToPath(parentURL), code };

@@ -51,7 +51,8 @@ export function parameters<Defaults extends Readonly<Record<string, Value>>>(
   const key = instanceKey(url);
   // A URL with a query is an instance of its own: a target with values, or a module of a simulated node.
   const isOwnInstance = Boolean(URL.parse(url)?.search);
-  if (loading.length > 0 && !loading.includes(key) && !isOwnInstance)
+  const isImportedByTarget = loading.length > 0 && !loading.includes(key);
+  if (isImportedByTarget && !isOwnInstance)
     throw new UsageError(
       `${pathOf(script)} calls parameters(), but another file has imported it, so it would keep its first values. ` +
         "Call parameters() in the target's own file, and pass the values to other files as arguments",

@@ -33,13 +33,14 @@ export function hideText(text: string, hides = inFiles): string {
   if (!mayNameSecret(shown)) return shown;
   const revision = readRevision();
   learnFromText(shown);
-  return hidePasswords(revision === readRevision() ? shown : replaceKnown(shown, hides));
+  const hasLearned = revision !== readRevision();
+  return hidePasswords(hasLearned ? replaceKnown(shown, hides) : shown);
 }
 
-function hideStrings<T>(data: T, hide: (text: string) => string, hidesFields = false): T {
+function hideStrings<T>(data: T, hide: (text: string) => string, { byFieldName = false } = {}): T {
   const change = (scalar: string | number, name: string): string | number => {
     const shown = typeof scalar === 'string' ? hide(scalar) : scalar;
-    return hidesFields && name !== '' && isSecret(name, String(shown)) ? HIDDEN : shown;
+    return byFieldName && name !== '' && isSecret(name, String(shown)) ? HIDDEN : shown;
   };
   const revision = readRevision();
   const hidden = mapScalars(data, '', change, hideFieldName);
@@ -47,9 +48,7 @@ function hideStrings<T>(data: T, hide: (text: string) => string, hidesFields = f
   return (revision === readRevision() ? hidden : mapScalars(data, '', change, hideFieldName)) as T;
 }
 
-/**
- * Hides tokens that are keys of a map. Names of letters only are kept, because they may be fields of a stored format.
- */
+/** Hides tokens that are keys of a map. A name of letters only is kept: it may be a field of a stored format. */
 function hideFieldName(field: string): string {
   return /^[a-zA-Z]*$/.test(field) ? field : hideValues(field);
 }
@@ -72,17 +71,13 @@ export function hideInTexts<T>(data: T): T {
 /** For the user's data, in which a field such as `password` has a secret, even if that is a number. */
 export function hideInData<T>(data: T): T {
   learnFromData(data);
-  return hideStrings(data, hideText, true);
+  return hideStrings(data, hideText, { byFieldName: true });
 }
 
-/**
- * For what a report shows.
- *
- * @param fields whose data it is. A user's field such as `password` has a secret, even if that is a number.
- */
+/** For what a report shows. `fields` says whether the data is treated as by `hideInData` or by `hideInTexts`. */
 export function hideInReport<T>(data: T, fields: 'user' | 'harness'): T {
   if (cleanData.get(data as object) === readRevision()) return data;
-  return hideStrings(data, (text) => hideText(text, inReports), fields === 'user');
+  return hideStrings(data, (text) => hideText(text, inReports), { byFieldName: fields === 'user' });
 }
 
 /** For a text from which a failure gets its name. A name must be the same in every run, and a digest is not. */
@@ -96,7 +91,8 @@ export function hideInJson(json: string, hide: (text: string) => string = hideSt
   return json.replaceAll(JSON_STRING, (literal, at: number) => {
     const text = literal.includes('\\') ? tryParseJson(literal) : literal.slice(1, -1);
     if (typeof text !== 'string') return literal;
-    const shown = json[at + literal.length] === ':' ? hideFieldName(text) : hide(text);
+    const isFieldName = json[at + literal.length] === ':';
+    const shown = isFieldName ? hideFieldName(text) : hide(text);
     return shown === text ? literal : JSON.stringify(shown);
   });
 }

@@ -83,15 +83,21 @@ function hasText(value: unknown): boolean {
 function noteOrigin(secret: Secret, isInvocation: boolean, options: NoteOptions): void {
   const { isSimulated = false, isFinal = false, isListed = false } = options;
   // The final pass sees the entries in order, so it overrides an origin that was guessed during the run.
-  const isFirst = secret.origin === undefined || (isFinal && secret.isSettled !== true);
+  const needsOrigin = secret.origin === undefined || (isFinal && secret.isSettled !== true);
   if (isFinal || isListed) secret.isSettled = true;
+  if (!needsOrigin) {
+    // A simulated system issues the same token in every replay, so one that a client sends back can stay visible.
+    if (isInvocation && isSimulated && secret.origin === 'system') setOrigin(secret, 'workload');
+    return;
+  }
   if (!isInvocation) {
-    if (isFirst) setOrigin(secret, 'system');
-  } else if (isFirst) {
-    const label = findLabel(secret.value);
-    if (label !== undefined) addSecret(secret.value, secret.name, label);
-    else setOrigin(secret, isListed ? 'workload' : guessOrigin(secret));
-  } else if (isSimulated && secret.origin === 'system') setOrigin(secret, 'workload');
+    setOrigin(secret, 'system');
+    return;
+  }
+  const { variables, literals } = readCode();
+  const label = variables.get(secret.value) ?? literals.get(secret.value);
+  if (label !== undefined) addSecret(secret.value, secret.name, label);
+  else setOrigin(secret, isListed ? 'workload' : guessOrigin(secret));
 }
 
 /**
@@ -111,11 +117,6 @@ function guessOrigin(secret: Secret): Secret['origin'] {
   return 'workload';
 }
 
-function findLabel(value: string): string | undefined {
-  const { variables, literals } = readCode();
-  return variables.get(value) ?? literals.get(value);
-}
-
 interface UserCode {
   readonly texts: readonly string[];
   /** The labels of the values that the code has beside a secret's name. */
@@ -132,6 +133,7 @@ function readCode(): UserCode {
   if (code?.texts.length === files.size) return code;
   const texts = [...files].map((file) => attempt(() => readFileSync(file, 'utf8')) ?? '');
   const valuesByName = new Map<string, Set<string>>();
+  // `hidePasswords` serves as a search here.
   for (const text of texts)
     hidePasswords(text, (value, name) => {
       if (isDistinctive(value))

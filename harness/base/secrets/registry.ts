@@ -30,12 +30,14 @@ interface Form {
   readonly encoding: string;
 }
 
+type Match = Form & { readonly length: number };
+
 export const LENGTH_MIN = 6;
 /** Shorter words may be `postgres` or `development`. A shorter secret is also not looked for within a longer word. */
 const WORD_LENGTH_MIN = 12;
 const WORDS = /^(?:.?[a-z_ .-]+|[A-Z_ .-]+)$/;
 /** Numbers, times and addresses. */
-const NO_WORD = /^[^a-zA-Z]*(?:T[\d:.+-]+Z?)?$/;
+const NUMERIC = /^[^a-zA-Z]*(?:T[\d:.+-]+Z?)?$/;
 const RANDOM_WORD = /(?=[a-zA-Z]*\d)(?=\d*[a-zA-Z])[a-zA-Z\d]{10}/;
 /** Limits the memory of a long search. Beyond it, the older half of the values without a label is forgotten. */
 const SECRETS_MAX = 200_000;
@@ -47,7 +49,7 @@ const LABEL_USES_MAX = 100;
 const DIGEST_LENGTH = 10;
 const LETTERS = 26;
 
-/** Loading it would take a tenth of the time of a short `splitbrain check`. */
+/** Loading node:crypto at once would take a tenth of the time of a short `splitbrain check`. */
 const loadCrypto = (): typeof Crypto => process.getBuiltinModule('node:crypto');
 
 const escapeJson = (text: string): string => JSON.stringify(text).slice(1, -1);
@@ -76,6 +78,7 @@ const byDigest = new Map<string, Secret>();
 const forms = new Map<string, Form>();
 /** By their first characters: the texts in `forms`, and their distinct lengths, the longest first. */
 const formsByPrefix = new Map<string, { readonly texts: string[]; readonly lengths: number[] }>();
+/** 1 at the hash of each key of `formsByPrefix`, so that most positions in a text need no lookup. */
 const prefixHashes = new Uint8Array(HASH_MASK + 1);
 const visibleTexts = new Set<string>();
 let revision = 0;
@@ -94,7 +97,7 @@ export function shareDigestKey(): string {
 }
 
 export function isDistinctive(value: string): boolean {
-  if (value.length < LENGTH_MIN || NO_WORD.test(value) || value.search(PLACEHOLDER) >= 0) return false;
+  if (value.length < LENGTH_MIN || NUMERIC.test(value) || value.search(PLACEHOLDER) >= 0) return false;
   return value.length >= WORD_LENGTH_MIN || !WORDS.test(value);
 }
 
@@ -190,7 +193,7 @@ function forgetOlderHalf(): void {
 /**
  * Replaces each known secret by its placeholder, and also the beginning of one at which a text was cut.
  *
- * @param hides is asked for each secret in the text
+ * @param hides decides for each secret in the text whether it is replaced
  */
 export function replaceKnown(text: string, hides: (secret: Secret) => boolean): string {
   if (text.length < LENGTH_MIN) return text;
@@ -209,7 +212,7 @@ export function replaceKnown(text: string, hides: (secret: Secret) => boolean): 
   return copied === 0 ? text : shown + text.slice(copied);
 }
 
-function findAt(text: string, start: number): (Form & { readonly length: number }) | undefined {
+function findAt(text: string, start: number): Match | undefined {
   const candidates = formsByPrefix.get(text.slice(start, start + LENGTH_MIN));
   if (candidates === undefined) return undefined;
   for (const length of candidates.lengths) {
@@ -218,13 +221,16 @@ function findAt(text: string, start: number): (Form & { readonly length: number 
     const mayBeWithinWord = length >= WORD_LENGTH_MIN || form.encoding.startsWith('base64');
     if (mayBeWithinWord || isWholeWord(text, start, start + length)) return { ...form, length };
   }
-  // No whole secret begins here. Look for one that was cut off by an ellipsis, a quote or the end of the text.
-  const rest = text.slice(start, start + candidates.lengths[0]);
+  return findCutSecret(text.slice(start, start + candidates.lengths[0]), candidates.texts);
+}
+
+/** Finds a secret whose beginning `rest` has, up to an ellipsis, a quote or its end. */
+function findCutSecret(rest: string, texts: readonly string[]): Match | undefined {
   const beginning = rest.slice(0, rest.search(/…|\\?"|$/));
   // Without the dots, only a random word shows that the text was cut, and is not another value that begins alike.
   const isCut = rest[beginning.length] === '…' ? isDistinctive(beginning) : resemblesApiKey(beginning);
   if (!isCut) return undefined;
-  const form = forms.get(candidates.texts.find((whole) => whole.startsWith(beginning)) ?? '');
+  const form = forms.get(texts.find((whole) => whole.startsWith(beginning)) ?? '');
   return form && { secret: form.secret, encoding: 'cut', length: beginning.length };
 }
 

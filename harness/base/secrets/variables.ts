@@ -13,7 +13,7 @@ import { hidePasswords, isSecret, namesSecretVariable } from '../passwords.ts';
 import { learnFromText, listQueryKeys } from './learn.ts';
 import { addSecret, keepVisible } from './registry.ts';
 
-/** `BASIC_AUTH` and `SLACK_WEBHOOK_URL`, and two settings of Redis. In data, these words name evidence. */
+/** `BASIC_AUTH` and `SLACK_WEBHOOK_URL`, and two settings of Redis. Only in variables do they name secrets. */
 const OTHER_SECRET = /(?:^|_)(?:AUTH(?:ORIZATION)?|COOKIE|JWT|PAT|WEBHOOK(?:_URL)?|REQUIREPASS|MASTERAUTH)$/;
 /** The last word of a variable that describes a secret, or of a key that only identifies something. */
 const ABOUT_SECRET = new RegExp(
@@ -21,8 +21,8 @@ const ABOUT_SECRET = new RegExp(
     'ENCRYPTION|METHOD|POLICY|PLUGIN|USER|HOST|ENDPOINT|(?<!WEBHOOK_)UR[LI])$|' +
     '(?:^|_)(?:PUBLIC|PRIMARY|CACHE|SORT|PARTITION|ROUTING)_KEY$|^PWD$',
 );
-/** Test setups often use one word as the user, the database and the password. */
-const NAMES_EVIDENCE = /(?:^|_|^PG)(?:USER(?:NAME)?|DB|DATABASE|HOST)$/;
+/** These values stay visible even if they are also a password, as they often are in test setups. */
+const NAMES_PUBLIC_VALUE = /(?:^|_|^PG)(?:USER(?:NAME)?|DB|DATABASE|HOST)$/;
 /** Most variables lack these, and compiling the exact patterns would delay the start of every command. */
 const MAY_BE_SECRET =
   /key|token|secret|pass|pwd|credential|salt|pepper|private|pin|auth|cookie|jwt|pat$|webhook/i;
@@ -59,7 +59,7 @@ function isWhollySecret(name: string, value: string): boolean {
   const words = toCapitals(name);
   if (ABOUT_SECRET.test(words)) return false;
   if (!namesSecretVariable(words) && !OTHER_SECRET.test(words)) return false;
-  // Under a name such as `KEY`, a number is evidence, as it is under `TOKEN`.
+  // `isSecret` does not know names such as `KEY`. Under those, any value but a number is judged like a password.
   return isSecret(words, value) || (isSecret('password', value) && !/^[-\d./:]*$/.test(value));
 }
 
@@ -74,7 +74,7 @@ function markSeen(...entry: readonly string[]): boolean {
 
 function learnSetting(name: string, value: string, label: string): void {
   if (!markSeen(label, value)) return;
-  if (NAMES_EVIDENCE.test(toCapitals(name))) keepVisible(value);
+  if (NAMES_PUBLIC_VALUE.test(toCapitals(name))) keepVisible(value);
   // A JSON document is not hidden as a whole, because replacing it would break the JSON around it.
   if (isWhollySecret(name, value) && !/^\s*[[{]\s*"/.test(value)) {
     addSecret(value.trim(), name, label);
@@ -126,7 +126,8 @@ export function learnConfiguration({ args = [], env = {}, files = {} }: Configur
   learnVariables(env, 'env');
   for (const [at, word] of args.entries()) {
     const before = at === 0 ? '' : args[at - 1];
-    const option = /^--?[\w.-]+$/.test(before) && !word.startsWith('-') ? before.replace(/^-+/, '') : 'word';
+    const isOptionValue = /^--?[\w.-]+$/.test(before) && !word.startsWith('-');
+    const option = isOptionValue ? before.replace(/^-+/, '') : 'word';
     learnSetting(option, word, `args.${option}`);
     for (const pattern of [ASSIGNMENT, OPTION]) learnSettings(word, pattern, 'args');
   }

@@ -6,6 +6,7 @@
  * The heap limit of V8 is not enough: one large allocation at that limit aborts the whole process, and typed arrays do
  * not count. So a thread is watched, and ended before it gets there.
  */
+import type { IOType } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import type { Worker } from 'node:worker_threads';
@@ -76,35 +77,36 @@ export function startThread<Request, Response>(
     resourceLimits: { maxOldGenerationSizeMb: heapLimitMib, maxYoungGenerationSizeMb: youngMib },
   });
   let hasEnded = false;
-  const ended = (why: string): void => {
+  const reportEnd = (why: string): void => {
     if (!hasEnded) onEnded(why);
     hasEnded = true;
   };
   if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
-  const watch = (): NodeJS.Timeout | undefined => {
+  const startMemoryWatch = (): NodeJS.Timeout | undefined => {
     if (isUnwatched || hasEnded) return undefined;
     return watchMemory(worker, parentBytes, () => {
       void worker.terminate();
-      ended(OUT_OF_MEMORY);
+      reportEnd(OUT_OF_MEMORY);
     });
   };
-  let memoryTimer = watch();
-  const idle = (): void => {
+  let memoryTimer = startMemoryWatch();
+  const stopMemoryWatch = (): void => {
     clearInterval(memoryTimer);
     memoryTimer = undefined;
   };
-  worker.on('exit', idle);
+  worker.on('exit', stopMemoryWatch);
   worker.on('message', (message: Response) => {
-    if (typeof message === 'object' && message !== null && EXITED in message) ended(String(message[EXITED]));
+    if (typeof message === 'object' && message !== null && EXITED in message)
+      reportEnd(String(message[EXITED]));
     else if (!hasEnded) onMessage(message);
   });
   worker.on('error', (error) =>
-    ended(!isUnwatched && isOutOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
+    reportEnd(!isUnwatched && isOutOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
   );
-  worker.on('exit', (code) => ended(`the worker thread exited with code ${code}`));
+  worker.on('exit', (code) => reportEnd(`the worker thread exited with code ${code}`));
   return {
     post(message, moved) {
-      memoryTimer ??= watch();
+      memoryTimer ??= startMemoryWatch();
       worker.postMessage(message, moved);
     },
     async end() {
@@ -112,14 +114,14 @@ export function startThread<Request, Response>(
       await worker.terminate();
     },
     unref: () => worker.unref(),
-    idle,
+    idle: stopMemoryWatch,
   };
 }
 
 const WATCH_MS = 25;
-/** V8 collects garbage halfway to its limit at the latest. So beyond this share, half of the limit is in use. */
+/** V8 collects before garbage fills half of the free heap. So beyond this share, half of the heap is live data. */
 const HEAP_SHARE = 0.75;
-/** Memory that stays free for what a thread takes between two looks: a share of all, up to a size. */
+/** Memory that stays free for what a thread takes between two checks: a share of the total, up to a size. */
 const RESERVE = { share: 0.15, bytes: 512 * MIB };
 
 function watchMemory(
@@ -130,8 +132,9 @@ function watchMemory(
   const reserve = Math.min(RESERVE.share * memoryLimit(), RESERVE.bytes);
   const before = process.memoryUsage.rss();
   return setInterval(() => {
-    // A thread that has taken little is not to blame for a full machine.
-    if (memoryLeft(parentBytes) < Math.min(reserve, process.memoryUsage.rss() - before)) onLowMemory();
+    // On a full machine, the thread is ended only if it has taken more than is left.
+    const takenBytes = process.memoryUsage.rss() - before;
+    if (memoryLeft(parentBytes) < Math.min(reserve, takenBytes)) onLowMemory();
     worker.getHeapStatistics().then(
       (heap) => {
         if (heap.used_heap_size > HEAP_SHARE * heap.heap_size_limit) onLowMemory();
@@ -164,28 +167,25 @@ const INPUT_DESCRIPTOR = 3;
 const CRASH_REPORT = /<--- Last few GCs|FATAL ERROR|# Fatal|terminate called/;
 
 /**
- * Like `startThread`, but in a process of its own. The caller then survives even if V8 aborts or the system kills. That
- * takes a twentieth of a second more, and no memory can be shared.
+ * Like `startThread`, but in a process of its own. The caller then survives even if V8 aborts or the kernel kills it.
+ * Starting takes about 50 ms more, and no memory can be shared.
  *
  * @param descriptor an open file that the thread needs under the same number
  */
 export function startThreadApart<Request extends object, Response>(
   module: string,
   { onMessage, onEnded, hasInput = false, ...options }: ApartOptions<Response>,
-  descriptor = 0,
+  descriptor?: number,
 ): ThreadApart<Request> {
   const { fork } = process.getBuiltinModule('node:child_process');
   process.getBuiltinModule('node:module').flushCompileCache();
-  const files = Array.from({ length: descriptor + 1 }, (_, at) => (at === descriptor ? at : 'ignore'));
+  // The position in this list is the descriptor's number in the child.
+  const stdio: (number | IOType)[] = [0, findChildStdout(), 'pipe'];
+  for (let at = INPUT_DESCRIPTOR; at <= Math.max(INPUT_DESCRIPTOR, descriptor ?? 0); at++)
+    stdio.push(at === descriptor ? at : 'ignore');
+  if (hasInput) stdio[INPUT_DESCRIPTOR] = 'pipe';
   const host = fork(fileURLToPath(moduleBeside(import.meta.url, './thread-host')), {
-    stdio: [
-      0,
-      findChildStdout(),
-      'pipe',
-      hasInput ? 'pipe' : (files.at(INPUT_DESCRIPTOR) ?? 'ignore'),
-      ...files.slice(INPUT_DESCRIPTOR + 1),
-      'ipc',
-    ],
+    stdio: [...stdio, 'ipc'],
     serialization: 'advanced',
     // The debugger's port is taken.
     execArgv: process.execArgv.filter((flag) => !flag.startsWith('--inspect')),
@@ -206,6 +206,7 @@ export function startThreadApart<Request extends object, Response>(
   });
   host.on('error', (error) => (why ??= error.message));
   host.on('close', (code, signal) => {
+    // A SIGKILL that this code has not sent is taken for the kernel's out-of-memory killer.
     if (signal === 'SIGKILL' || isOutOfMemory(crashOutput)) why ??= OUT_OF_MEMORY;
     if (!hasEnded) onEnded(why ?? `the worker process exited with ${signal ?? `code ${String(code)}`}`);
   });

@@ -206,10 +206,10 @@ export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findin
     cause: cause && toKey(cause),
     fails: strict || rest.severity === 'failure',
   }));
-  const rank = ({ severity }: Race): number => Number(severity === 'warning');
+  const rankSeverity = ({ severity }: Race): number => Number(severity === 'warning');
   // Among causes of equal severity, those whose data no request reads come last.
-  const rankCause = ([cause]: Race[]): number => 2 * rank(cause) + Number(cause.ignore !== undefined);
-  return groupByCause(races, rank).sort((a, b) => rankCause(a) - rankCause(b));
+  const rankCause = ([cause]: Race[]): number => 2 * rankSeverity(cause) + Number(cause.ignore !== undefined);
+  return groupByCause(races, rankSeverity).sort((a, b) => rankCause(a) - rankCause(b));
 }
 
 /** Undefined unless the history has a search that has failed. */
@@ -242,10 +242,9 @@ export function countSchedules({ pairs, jobSchedules = 0 }: RaceReport): number 
 
 /** The faults beside broken connections, in words: `2 lost replies`. */
 export function listFurtherFaults({ lostReplies = 0, kills = 0 }: RaceReport): string[] {
-  return [
-    ...(lostReplies > 0 ? [plural(lostReplies, 'lost reply', 'lost replies')] : []),
-    ...(kills > 0 ? [plural(kills, 'kill')] : []),
-  ];
+  const faults = lostReplies > 0 ? [plural(lostReplies, 'lost reply', 'lost replies')] : [];
+  if (kills > 0) faults.push(plural(kills, 'kill'));
+  return faults;
 }
 
 /** The settings in the plan or the scenario of a search for races. */
@@ -260,12 +259,10 @@ export const hasCommand = ({ tests, record }: RaceSettings): boolean => typeof (
 /** Facts such as `races of recorded requests` and `part 1 of 4`. */
 export function describeRaceSettings(settings: RaceSettings): { facts: string[]; budgetMs: number } {
   const { record, only, part, strict, budgetMs } = settings;
-  const facts = [
-    record === undefined ? 'races' : 'races of recorded requests',
-    ...(only === undefined ? [] : ['selected pairs only']),
-    ...(part === undefined ? [] : [`part ${part.index} of ${part.count}`]),
-    ...(strict === true ? ['warnings fail'] : []),
-  ];
+  const facts = [record === undefined ? 'races' : 'races of recorded requests'];
+  if (only !== undefined) facts.push('selected pairs only');
+  if (part !== undefined) facts.push(`part ${part.index} of ${part.count}`);
+  if (strict === true) facts.push('warnings fail');
   return { facts, budgetMs };
 }
 
@@ -273,7 +270,7 @@ export function describeRaceSettings(settings: RaceSettings): { facts: string[];
 export function findPlace({ statements }: Pick<RaceFinding, 'statements'>): CodePlace | undefined {
   const placed = statements.filter(({ place }) => place !== undefined);
   const culprit = placed.find(({ isStale, event }) => isStale ?? event === 'left open');
-  return (culprit ?? placed.find(({ event = 'waited' }) => event !== 'waited'))?.place;
+  return (culprit ?? placed.find(({ event }) => event !== undefined && event !== 'waited'))?.place;
 }
 
 /** `rate:* (bookkeeping of the loser)`, one for each table. */

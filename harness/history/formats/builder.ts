@@ -53,14 +53,13 @@ export interface BuildOptions extends FormatOptions, TranslationOptions {
   readonly keptProcess?: number | 'all';
   /** Whether the last cell of a table without a final line end is known to be cut off. */
   readonly isCut?: boolean;
+  /** Whether the format has no real time. */
   readonly timeless?: boolean;
   /** Matches the lines that are not operations. */
   readonly skipLines?: RegExp;
 }
 
-/**
- * Ambiguities in the file. If there are any, the caller may read it again with other options and compare the verdicts.
- */
+/** Ambiguities in the file. The caller may read it again with other options, and compare the verdicts. */
 export interface Doubts extends Readonly<Pick<Disorder, 'reversedLine' | 'tiedLine'>> {
   /** The last line, if it was read as it stands but may be cut off. */
   readonly cutLine: number | undefined;
@@ -72,20 +71,19 @@ export interface Doubts extends Readonly<Pick<Disorder, 'reversedLine' | 'tiedLi
 export class HistoryBuilder {
   readonly source: SourceName;
   readonly options: BuildOptions;
-  /** Set by the parser; see `Doubts`. */
-  cutLine: number | undefined;
-  /** Why the history cannot pass as it was read. */
+  #cutLine: number | undefined;
+  /** Set by `noteSeveralHistories`. Unlike `doubts`, it rules out a pass, however the file is read. */
   doubt: string | undefined;
   readonly #hints = new Set<string>();
   readonly #dialect: Dialect;
   readonly #order: EntryOrder | undefined;
   readonly #numbers: ProcessNumbers = new ProcessNumbers((process): boolean => this.#processes.has(process));
   readonly #processes: Processes = new Processes('line', (process) => this.#numbers.nameOf(process));
-  readonly #fields: EntryFields;
+  readonly #entryFields: EntryFields;
   readonly #translation: Translation;
-  /** Records of whole calls, and their entries once the file has ended. */
   #calls: CallRecords | undefined;
-  #batches: Iterator<Draft[], undefined> | undefined;
+  /** The operations of `#calls`. Set once the file has ended. */
+  #callBatches: Iterator<Draft[], undefined> | undefined;
   readonly #notes = new Set<string>();
   /** Entries that wait until the file ends, to be sorted. */
   #unsorted: PlacedEntry[] = [];
@@ -99,9 +97,9 @@ export class HistoryBuilder {
   #firstIndex = 0;
   /** The latest index. Undefined as long as the indices count up by one without a gap. */
   #irregularIndex: number | undefined;
-  /** Whether clients' values are independent tuples. While this is undefined, operations wait in `#ready`. */
-  #independent: boolean | undefined;
-  readonly #tuples = new TupleSearch();
+  /** Whether clients' values are [key, value] tuples (independent.ts). While undecided, operations wait in `#ready`. */
+  #values: 'tuples' | 'plain' | 'undecided';
+  readonly #tupleSearch = new TupleSearch();
   /** Whether the history consists of completions only. Undefined before the first operation of a client. */
   #lacksInvocations: boolean | undefined;
   /** Whether the check follows each client's order. Undefined before the first entry of a client. */
@@ -118,11 +116,12 @@ export class HistoryBuilder {
     this.#translation = new Translation(source, options);
     this.#isIndexed = dialect === 'alike';
     this.#order = options.order;
-    this.#independent = options.independent ?? (options.findTuples === true ? undefined : false);
+    this.#values = options.independent === true ? 'tuples' : 'plain';
+    if (options.independent === undefined && options.findTuples === true) this.#values = 'undecided';
     if (options.mayLackInvocations !== true) this.#lacksInvocations = false;
-    // The times of `addWhole` are taken as they stand, so the others must count from 0 too.
+    // The times of `addChecked` are taken as they stand, so the others must count from 0 too.
     this.#times = new Times(dialect === 'foreign' ? undefined : 0);
-    this.#fields = new EntryFields({
+    this.#entryFields = new EntryFields({
       times: this.#times,
       source,
       own: dialect === 'own',
@@ -151,12 +150,12 @@ export class HistoryBuilder {
 
   get doubts(): Doubts {
     const { reversedLine, tiedLine, doesTimePass } = this.#disorder;
-    const mayDiffer = this.#dialect !== 'own' && this.#lacksInvocations !== true;
+    const mayOrderMatter = this.#dialect !== 'own' && this.#lacksInvocations !== true;
     return {
-      reversedLine: mayDiffer ? reversedLine : undefined,
+      reversedLine: mayOrderMatter ? reversedLine : undefined,
       // Indices say in which order entries with equal times were recorded.
-      tiedLine: mayDiffer && doesTimePass && !this.#isIndexed ? tiedLine : undefined,
-      cutLine: this.cutLine,
+      tiedLine: mayOrderMatter && doesTimePass && !this.#isIndexed ? tiedLine : undefined,
+      cutLine: this.#cutLine,
       unordered: [...(this.#ties?.unordered ?? [])],
       entries: this.#count + 2 * (this.#calls?.length ?? 0),
     };
@@ -193,7 +192,7 @@ export class HistoryBuilder {
   }
 
   get isTimed(): boolean {
-    return this.#fields.areTimed;
+    return this.#entryFields.areTimed;
   }
 
   /** Whether only the order within each process counts. Known after the first operation. */
@@ -203,11 +202,8 @@ export class HistoryBuilder {
 
   readonly note = (sentence: string): void => void this.#notes.add(sentence);
 
-  /**
-   * Records that the file may hold several histories. It then cannot pass, because one's writes may explain another's
-   * reads.
-   */
-  noteSeveral(sign: string, remedy = ''): void {
+  /** Such a file cannot pass, because the writes of one history may explain the reads of another. */
+  noteSeveralHistories(sign: string, remedy = ''): void {
     if (this.doubt !== undefined) return;
     this.doubt = `The file may contain several histories: ${sign}. Check each separately${remedy}.`;
     this.hint(`${sign}; if the file contains several histories, check each separately`);
@@ -216,6 +212,10 @@ export class HistoryBuilder {
   /** Adds a note that matters only if the history fails. */
   readonly hint = (sentence: string): void => void this.#hints.add(sentence);
 
+  notePossibleCut(line: number): void {
+    this.#cutLine = line;
+  }
+
   noteTorn(line: number): void {
     this.note(`line ${line} is incomplete (the program that wrote it may have been killed) and was skipped`);
   }
@@ -223,63 +223,57 @@ export class HistoryBuilder {
   /** Adds the entry at this line. Throws a UsageError if the entry is malformed or breaks a rule. */
   add(given: Json, line: number): void {
     if (!isJsonObject(given)) {
-      throw this.source.malformed(
-        line,
-        `expected an operation as a map, got ${JSON.stringify(given).slice(0, 60)}`,
-      );
+      const got = JSON.stringify(given).slice(0, 60);
+      throw this.source.malformed(line, `expected an operation as a map, got ${got}`);
     }
     if (this.#dialect !== 'own' && this.#translation.isRemark(given)) {
       this.note('entries of the type info without a process are no operations, and were skipped');
       return;
     }
-    let entry: Entry = given;
-    if (this.#dialect !== 'own' && this.#translation.see(given, line)) {
-      if (this.#translation.areCalls && this.#count === 0) {
-        this.#addCall(given, line);
-        return;
-      }
-      entry = this.#translation.event(given, line);
-    }
+    const kind = this.#dialect === 'own' ? 'standard' : this.#translation.classify(given, line);
+    // Call records cannot follow operations that `addChecked` has appended.
+    if (kind === 'call' && this.#count === 0) this.#addCall(given, line);
+    else this.#addEvent(kind === 'standard' ? given : this.#translation.readEvent(given, line), line);
+  }
+
+  #addEvent(entry: Entry, line: number): void {
     if (this.#order === 'time' && (entry['time'] ?? null) === null) {
       if (entry['process'] === 'nemesis') return;
-      throw this.source.malformedField(
-        line,
-        'time',
-        'a timestamp, which --order time requires',
-        entry['time'],
-      );
+      const expected = 'a timestamp, which --order time requires';
+      throw this.source.malformedField(line, 'time', expected, entry['time']);
     }
     if (this.#order === undefined) this.#read(entry, line);
     else this.#unsorted.push({ entry, line });
   }
 
   /** Adds an operation whose fields the scanner has already checked one by one. */
-  addWhole(operation: Operation, line: number): void {
+  addChecked(operation: Operation, line: number): void {
     const isNextInOrder =
       operation.index === this.#count && this.#irregularIndex === undefined && this.#order === undefined;
     const needsNoConversion =
-      this.#independent !== true && !this.#numbers.areChanged && !this.#times.areConverted;
+      this.#values !== 'tuples' && !this.#numbers.areChanged && !this.#times.areConverted;
     if (isNextInOrder && needsNoConversion && this.#calls === undefined) this.#append(operation, line);
     else this.add({ ...operation }, line);
   }
 
   /** Hands out the operations that were added since the last call. After `end`, call it until it returns none. */
   take(): Operation[] {
-    const batch = this.#batches === undefined ? this.#takeEvents() : (this.#batches.next().value ?? []);
+    const batch =
+      this.#callBatches === undefined ? this.#takeEvents() : (this.#callBatches.next().value ?? []);
     return this.#ties?.arrange(batch) ?? batch;
   }
 
   #takeEvents(): Draft[] {
-    if (this.#independent === undefined || this.#ready.length === 0) return [];
+    if (this.#values === 'undecided' || this.#ready.length === 0) return [];
     const ready = this.#ready;
     this.#ready = [];
     this.#lastTaken = ready.at(-1);
-    if (this.#fields.settleTimes(ready, this.#translation.layout.nameOf('time')))
-      this.#disorder.convert((time) => this.#times.convert(time));
+    const wereConverted = this.#entryFields.settleTimes(ready, this.#translation.layout.nameOf('time'));
+    if (wereConverted) this.#disorder.convert((time) => this.#times.convert(time));
     return ready;
   }
 
-  /** Ends the history. Throws a UsageError if it has no entries. */
+  /** Sorts the entries that have waited for the end of the file. Throws a UsageError if there are none at all. */
   end(): void {
     this.#translation.end();
     const { unused } = this.#translation;
@@ -291,9 +285,10 @@ export class HistoryBuilder {
       this.#unsorted = [];
       for (const { entry, line } of entries) this.#read(entry, line);
     }
-    if (this.#independent === undefined) this.#applyTupleDecision(this.#tuples.end());
-    this.#translation.requireNoDoubt(this.#independent === true);
-    if (this.#calls !== undefined || (this.#order === 'time' && this.#lacksInvocations !== true)) {
+    if (this.#values === 'undecided') this.#applyTupleDecision(this.#tupleSearch.end());
+    this.#translation.checkUnusedFields(this.#values === 'tuples');
+    const isOrderedByTime = this.#order === 'time' && this.#lacksInvocations !== true;
+    if (this.#calls !== undefined || isOrderedByTime) {
       this.#ties = new Ties({
         numbers: this.#calls?.numbers ?? this.#numbers,
         needsClients: this.#needsClients === true,
@@ -301,17 +296,17 @@ export class HistoryBuilder {
       });
     }
     if (this.#calls !== undefined && this.#calls.length > 0) {
-      this.#batches = this.#calls.batches();
+      this.#callBatches = this.#calls.batches();
       return;
     }
     if (this.#count > 0) return;
-    const torn = [...this.#notes].map((note) => ` (${note})`).join('');
-    throw new UsageError(`${this.source.name}: contains no operations${torn}; expected at least one`);
+    const reasons = [...this.#notes].map((note) => ` (${note})`).join('');
+    throw new UsageError(`${this.source.name}: contains no operations${reasons}; expected at least one`);
   }
 
   #addCall(entry: JsonObject, line: number): void {
-    const call = this.#translation.call(entry, line);
-    if (this.#independent === true) {
+    const call = this.#translation.readCall(entry, line);
+    if (this.#values === 'tuples') {
       throw this.source.malformed(
         line,
         '--key tuple needs separate entries for invocations and completions; for one entry per call, add ' +
@@ -327,13 +322,12 @@ export class HistoryBuilder {
     this.#calls.add(call, line);
   }
 
-  /** Whether the check needs to know the clients, given the first value. Throws a UsageError if it cannot. */
+  /** The first value decides. Throws a UsageError if clients matter and no field names them. */
   #decideIfClientsMatter(value: Json | undefined, line: number): boolean {
     const { needsClients = false, mayLackInvocations = false } = this.options;
-    const needs = needsClients || (mayLackInvocations && isTransaction(value));
-    if (needs) this.#translation.requireClients(line);
-    this.#needsClients = needs;
-    return needs;
+    this.#needsClients = needsClients || (mayLackInvocations && isTransaction(value));
+    if (this.#needsClients) this.#translation.requireClients(line);
+    return this.#needsClients;
   }
 
   #read(entry: Entry, line: number): void {
@@ -341,7 +335,7 @@ export class HistoryBuilder {
       this.#decideIfClientsMatter(entry['value'], line);
     this.#checkIndex(entry, line);
     const previous = this.#ready.at(-1) ?? this.#lastTaken;
-    const operation = this.#fields.read(entry, line, previous, this.#independent === true);
+    const operation = this.#entryFields.read(entry, line, previous, this.#values === 'tuples');
     if (isClient(operation)) {
       this.#lacksInvocations ??= operation.type !== 'invoke' && isTransaction(operation.value);
       if (this.#lacksInvocations) this.#addInvocation(operation, line);
@@ -364,12 +358,12 @@ export class HistoryBuilder {
     this.#count += 1;
     this.#ready.push(operation);
     this.#disorder.see(operation, line);
-    if (this.#independent === undefined && operation.type === 'invoke' && isClient(operation)) {
-      this.#applyTupleDecision(this.#tuples.take(operation));
+    if (this.#values === 'undecided' && operation.type === 'invoke' && isClient(operation)) {
+      this.#applyTupleDecision(this.#tupleSearch.take(operation));
     }
   }
 
-  /** Throws a UsageError, unless the history makes sense in spite of this violation. */
+  /** Only other programs' reuse of a process after an `info` is tolerated. `OutOfOrder` makes the caller sort. */
   #tolerateOrThrow({ kind, message }: Violation, line: number): void {
     if (kind !== 'reused' || this.#dialect === 'own') {
       const error = this.source.malformed(line, `${message}${this.#remedyFor(kind)}`);
@@ -383,12 +377,13 @@ export class HistoryBuilder {
 
   #remedyFor(kind: Violation['kind']): string {
     if (this.#dialect === 'own') return '';
-    if (this.#fields.areProcessless) return '; if there are several clients, add --field process=<name>';
-    if (!this.#isIndexed && this.#fields.areTimed && this.#order === undefined) {
+    if (this.#entryFields.areProcessless) return '; if there are several clients, add --field process=<name>';
+    if (!this.#isIndexed && this.#entryFields.areTimed && this.#order === undefined) {
       return '; if the file is not in order, --order time sorts it';
     }
-    const isCut = kind === 'orphaned' && this.#firstIndex !== 0;
-    return isCut ? '; if the file is an excerpt, remove the completions whose invocations are missing' : '';
+    const mayBeExcerpt = kind === 'orphaned' && this.#firstIndex !== 0;
+    if (!mayBeExcerpt) return '';
+    return '; if the file is an excerpt, remove the completions whose invocations are missing';
   }
 
   /** Checks that the entry's index follows the one before it. */
@@ -402,18 +397,17 @@ export class HistoryBuilder {
     if (index === undefined || this.#order === 'time') return;
     this.#isIndexed = true;
     if (position === 0) this.#firstIndex = index;
+    // `addChecked` bypasses this method, so the latest of regular indices is computed and not stored.
     const latest = this.#irregularIndex ?? this.#firstIndex + position - 1;
     if (index !== latest + 1 || this.#irregularIndex !== undefined)
       this.#handleIrregularIndex(index, latest, line);
     if (index === this.#firstIndex && position > 0 && type === 'invoke') {
-      this.noteSeveral(`index ${index} is repeated on line ${line}`, ', or else add --field index=');
+      this.noteSeveralHistories(`index ${index} is repeated on line ${line}`, ', or else add --field index=');
     } else if (index !== position)
       this.hint('indices do not count from 0: entries were numbered by position');
   }
 
-  /**
-   * Handles an index that is not the next one: the file may be out of order, or the number may count something else.
-   */
+  /** A gap is allowed in a foreign file, whose indices may count something else. A step back needs sorting. */
   #handleIrregularIndex(index: number, latest: number, line: number): void {
     const isDamaged = this.#dialect === 'alike' && this.#firstIndex === 0;
     const isSorted = this.#order !== undefined;
@@ -430,8 +424,9 @@ export class HistoryBuilder {
 
   /** @param areTuples undefined while the entries so far leave that open */
   #applyTupleDecision(areTuples: boolean | undefined): void {
-    this.#independent = areTuples;
-    if (areTuples !== true) return;
+    if (areTuples === undefined) return;
+    this.#values = areTuples ? 'tuples' : 'plain';
+    if (!areTuples) return;
     const unsplittable = splitTuples(this.#ready);
     if (unsplittable !== undefined) {
       const remedy = 'if values are not [key, value], add --key field';

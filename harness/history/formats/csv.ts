@@ -20,10 +20,11 @@ import { type TextBlock, Malformed } from './source.ts';
 
 const SEPARATORS = [',', ';', '\t', '|', ' '];
 /** The most lines above the header, such as a title or Excel's `sep=;`. */
-const TITLE_MAX = 20;
-/** The length of the largest exact integer. */
-const SHORT_MAX = 16;
+const TITLE_LINES_MAX = 20;
+const EXACT_DIGITS_MAX = String(Number.MAX_SAFE_INTEGER).length;
 const HEADER_LENGTH_MAX = 4096;
+/** A table that was copied from Markdown may end with this line. */
+const CODE_FENCE = '```';
 const ZERO = 0x30;
 /** The fields that say what a call asked for. */
 const REQUEST_FIELDS = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
@@ -32,15 +33,16 @@ const REQUEST_FIELDS = ['process', 'start', 'f', 'key', 'value', 'input', 'expec
 type Cell = Json | undefined;
 
 interface Header {
-  readonly above: number;
+  readonly linesAbove: number;
   readonly separator: string;
   /** The number of columns with a usual name. */
   readonly known: number;
   readonly width: number;
 }
 
+/** The first line with two usual column names, or else the line and separator that give the most columns. */
 function findHeader(text: string): Header | undefined {
-  const headers = text.split('\n', TITLE_MAX).flatMap((line, above) => {
+  const headers = text.split('\n', TITLE_LINES_MAX).flatMap((line, linesAbove) => {
     if (line.length > HEADER_LENGTH_MAX || /[{}]/.test(line)) return [];
     return SEPARATORS.flatMap((separator) => {
       const names = line.replaceAll('"', '').split(separator).map(plainName).filter(Boolean);
@@ -48,7 +50,7 @@ function findHeader(text: string): Header | undefined {
       const known = names.filter((name) => FIELDS.some((field) => rankOf(field, name) >= 0)).length;
       // Blanks also separate the words of a sentence.
       const isProse = separator === ' ' && (known < 4 || known < names.length - 1);
-      return isProse ? [] : [{ above, separator, known, width: names.length }];
+      return isProse ? [] : [{ linesAbove, separator, known, width: names.length }];
     });
   });
   return headers.find(({ known }) => known >= 2) ?? headers.sort((a, b) => b.width - a.width).at(0);
@@ -57,6 +59,7 @@ function findHeader(text: string): Header | undefined {
 class CsvParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
   readonly #papa = createRequire(import.meta.url)('papaparse') as typeof Papa;
+  #isFirstBlock = true;
   #separator = '';
   #titleLines = 0;
   #header: readonly Cell[] | undefined;
@@ -65,8 +68,7 @@ class CsvParser implements HistoryParser {
   #emptyEntry: Readonly<Record<string, Cell>> = {};
   /** The text of a row whose quoted cell continues in the next block. */
   #unclosed = '';
-  /** The text of the previous block. */
-  #previousText = '';
+  #previousBlockText = '';
   #rowLine = 1;
 
   constructor(builder: HistoryBuilder) {
@@ -79,8 +81,8 @@ class CsvParser implements HistoryParser {
       this.#unclosed += added;
       return;
     }
-    const whole =
-      this.#separator === '' ? added.slice(this.#findHeaderOffset(added)) : this.#unclosed + added;
+    const whole = this.#isFirstBlock ? this.#startAtHeader(added) : this.#unclosed + added;
+    this.#isFirstBlock = false;
     const text = withoutPadding(whole, this.#separator);
     const { data: rows, errors } = this.#papa.parse<string[]>(text, {
       delimiter: this.#separator,
@@ -91,13 +93,14 @@ class CsvParser implements HistoryParser {
     const hasQuotes = text.includes('"');
     // The last row is what follows the last line end: nothing, or a row whose quote is still open.
     const count = error?.row ?? rows.length - 1;
+    const endsInTornRow = block.torn && error === undefined;
     for (let at = 0; at < count; at++) {
-      const isLast = block.torn && error === undefined && at === count - 1 && this.#header !== undefined;
-      if (isLast) this.#addLastRow(this.#toCells(rows[at]), added);
+      if (endsInTornRow && at === count - 1 && this.#header !== undefined)
+        this.#addTornRow(this.#toCells(rows[at]), added);
       else this.#addRow(this.#toCells(rows[at]));
       this.#rowLine += hasQuotes ? countLines(rows[at]) : 1;
     }
-    this.#previousText = added;
+    this.#previousBlockText = added;
     this.#unclosed = '';
     if (error === undefined) return;
     if (error.code !== 'MissingQuotes')
@@ -105,7 +108,7 @@ class CsvParser implements HistoryParser {
         'expected a separator after the closing quote; a quote inside a cell is written twice',
       );
     const lines = text.split('\n').slice(this.#rowLine - firstLine, -1);
-    // A quote that is open for several lines may have swallowed rows.
+    // Only a quote that opens on the last line counts as cut off. An earlier one may have swallowed whole rows.
     if (block.torn && lines.length === 1) this.#addCutRow(this.#toCells(rows[count].slice(0, -1)));
     else this.#unclosed = `${lines.join('\n')}\n`;
   }
@@ -115,15 +118,15 @@ class CsvParser implements HistoryParser {
     if (this.#titleLines > 0) this.#builder.note(`skipped lines above the header: ${this.#titleLines}`);
   }
 
-  /** Returns the position of the header. */
-  #findHeaderOffset(text: string): number {
+  /** Learns the separator from the header, and returns the text without the title above it. */
+  #startAtHeader(text: string): string {
     const header = findHeader(text);
     if (header === undefined)
       throw this.#malformed('expected a header, such as client,op,key,value,start,end');
     this.#separator = header.separator;
-    this.#titleLines = header.above;
-    this.#rowLine = header.above + 1;
-    return text.split('\n', header.above).reduce((sum, line) => sum + line.length + 1, 0);
+    this.#titleLines = header.linesAbove;
+    this.#rowLine = header.linesAbove + 1;
+    return text.split('\n').slice(header.linesAbove).join('\n');
   }
 
   #toCells(row: readonly string[]): Cell[] {
@@ -131,7 +134,7 @@ class CsvParser implements HistoryParser {
   }
 
   #toCell(cell: string, column: number): Cell {
-    if (!TYPED.test(cell)) return cell === '' ? undefined : cell;
+    if (!MAY_BE_TYPED.test(cell)) return cell === '' ? undefined : cell;
     if (ROUNDED.test(cell)) {
       const expected = 'all digits (a spreadsheet rounds long numbers, unless their column is text)';
       throw this.#builder.source.malformedField(this.#rowLine, this.#names.at(column) ?? '', expected, cell);
@@ -143,7 +146,7 @@ class CsvParser implements HistoryParser {
 
   /** A long time stays text, which is faster, and keeps all its digits. */
   #parseKeepingLongTimes(cell: string, column: number): Cell {
-    if (cell.length <= SHORT_MAX) return parseCell(cell);
+    if (cell.length <= EXACT_DIGITS_MAX) return parseCell(cell);
     const { time, start, end } = this.#builder.paths;
     const name = this.#names.at(column);
     const isTime = name === start?.[0] || name === end?.[0] || name === time?.[0];
@@ -153,7 +156,7 @@ class CsvParser implements HistoryParser {
   #addRow(cells: readonly Cell[]): void {
     let filled = cells.length;
     while (filled > 0 && cells[filled - 1] === undefined) filled--;
-    if (filled === 0 || (filled === 1 && cells[0] === '```')) return;
+    if (filled === 0 || (filled === 1 && cells[0] === CODE_FENCE)) return;
     if (this.#header === undefined) {
       this.#takeHeader(cells.slice(0, filled));
       return;
@@ -172,26 +175,26 @@ class CsvParser implements HistoryParser {
   /**
    * Reads a last row that has no line end. Its last cell may be cut off, which only a comparison with the last cells of
    * earlier rows can show. If the cell is invalid and an earlier one is longer, the row counts as cut. If it is valid
-   * but is a prefix of an earlier one, the row is read, and reported in `cutLine`.
+   * but is a prefix of an earlier one, the row is read, and reported as a doubt.
    */
-  #addLastRow(cells: readonly Cell[], text: string): void {
+  #addTornRow(cells: readonly Cell[], text: string): void {
     const last = cells.length - 1;
     const cell = cells[last];
-    if (last === 0 && (cell === undefined || cell === '```')) return;
+    if (last === 0 && (cell === undefined || cell === CODE_FENCE)) return;
     if (last < this.#names.length - 1 || this.#builder.options.isCut === true) {
       this.#addCutRow(cells.slice(0, last));
       return;
     }
-    const endings = (this.#previousText + text)
+    const lastCells = (this.#previousBlockText + text)
       .slice(0, -1)
       .split('\n')
       .slice(this.#titleLines + 1)
       .map((line) => line.slice(line.lastIndexOf(this.#separator) + 1));
-    const ending = endings.pop() ?? '';
-    const longer = endings.filter((other) => other.length > ending.length);
+    const tornCell = lastCells.pop() ?? '';
+    const longer = lastCells.filter((other) => other.length > tornCell.length);
     try {
       this.#addRow(cells);
-      if (longer.some((other) => other.startsWith(ending))) this.#builder.cutLine = this.#rowLine;
+      if (longer.some((other) => other.startsWith(tornCell))) this.#builder.notePossibleCut(this.#rowLine);
     } catch (error) {
       const cause = error instanceof Error ? (error.cause ?? error) : error;
       const isAboutCell = cause instanceof Malformed && cause.field === this.#names[last];
@@ -200,19 +203,17 @@ class CsvParser implements HistoryParser {
     }
   }
 
-  /**
-   * Reads a cut row as a call that never returned, if its request is intact: other clients may have seen its effect.
-   */
-  #addCutRow(whole: readonly Cell[]): void {
+  /** Reads a row with an intact request as a call that never returned: other clients may have seen its effect. */
+  #addCutRow(intactCells: readonly Cell[]): void {
     const { paths, areCalls } = this.#builder;
-    const lost = this.#names.slice(whole.length);
+    const lost = this.#names.slice(intactCells.length);
     const lacksRequest = REQUEST_FIELDS.some((field) => lost.includes(paths[field]?.[0] ?? ''));
     if (!areCalls || paths.end?.length !== 1 || lacksRequest) {
       this.#builder.noteTorn(this.#rowLine);
       return;
     }
     const [end] = paths.end;
-    this.#addRow(this.#names.map((name, column) => (name === end ? undefined : whole[column])));
+    this.#addRow(this.#names.map((name, column) => (name === end ? undefined : intactCells[column])));
     this.#builder.note(
       `line ${this.#rowLine} is incomplete (the program that wrote it may have been killed): its call counts as ` +
         'never returned',
@@ -233,15 +234,16 @@ class CsvParser implements HistoryParser {
   }
 }
 
-/** People align their columns, also before a quote, which RFC 4180 does not allow. Blanks within quotes stay. */
+/** Removes the blanks with which people align columns. The pattern matches quoted cells whole, to keep theirs. */
 function withoutPadding(text: string, separator: string): string {
   const blank = String.raw`[^\S\n${separator}]`;
   if (separator !== ' ' && !new RegExp(blank).test(text)) return text;
   const leading = separator === ' ' ? String.raw`[^\S\n]` : blank;
-  const start = String.raw`(?<![^\n${separator}])`;
+  const cellStart = String.raw`(?<![^\n${separator}])`;
   const trailing = String.raw`(?<!${blank})${blank}+(?=[\n${separator}])`;
   const quoted = '"[^"]*(?:""[^"]*)*"?';
-  return text.replaceAll(new RegExp(`${start}(?:${leading}*(${quoted})|${leading}+)|${trailing}`, 'g'), '$1');
+  const padding = new RegExp(`${cellStart}(?:${leading}*(${quoted})|${leading}+)|${trailing}`, 'g');
+  return text.replaceAll(padding, '$1');
 }
 
 function countLines(row: readonly string[]): number {
@@ -250,7 +252,8 @@ function countLines(row: readonly string[]): number {
 
 /** Most cells are whole numbers, for which this loop is several times faster than a pattern and `Number`. */
 function parseShortInteger(text: string): number | undefined {
-  if (text === '' || text.length >= SHORT_MAX || (text.length > 1 && text.startsWith('0'))) return undefined;
+  if (text === '' || text.length >= EXACT_DIGITS_MAX || (text.length > 1 && text.startsWith('0')))
+    return undefined;
   let number = 0;
   for (let at = 0; at < text.length; at++) {
     const digit = text.charCodeAt(at) - ZERO;
@@ -263,17 +266,13 @@ function parseShortInteger(text: string): number | undefined {
 /** A number in the form to which spreadsheets round long numbers, such as `1.23E+15`. */
 const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/;
 /** The beginning of every cell that is more than text. */
-const TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>|\\N)$)/i;
+const MAY_BE_TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>|\\N)$)/i;
 
 /** An exponent needs a point or a sign, because `12e34` may be a hexadecimal id. */
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+(?:e[+-]?\d+)?|e[+-]\d+)?$/i;
-/** A string or another token in a list or map, and a sign that `respellLikeCell` may have to change one. */
+/** A string or another token in a list or map. A string includes the colon that makes it a name. */
 const TOKEN = /"(?:[^"\\]|\\.)*"?(?:\s*:(?![a-z]))?|[^\s,:[\]{}"]+/g;
-const ODD_DIGITS = /"-?\d{16}|[\s,:[{](?:-?0\d|\+\d)|\de\d/i;
-
-function numberOrText(cell: string): Json {
-  return NUMBER.test(cell) ? exactNumber(cell) : cell;
-}
+const MAY_NEED_RESPELLING = /"-?\d{16}|[\s,:[{](?:-?0\d|\+\d)|\de\d/i;
 
 /** Spells a token of a list so that it equals a cell with its digits. Many programs write long ids as strings. */
 function respellLikeCell(token: string): string {
@@ -282,17 +281,22 @@ function respellLikeCell(token: string): string {
 }
 
 function parseCell(cell: string): Cell {
-  if (!TYPED.test(cell)) return cell === '' ? undefined : cell;
-  if (/^[-\d]/.test(cell)) return numberOrText(cell);
+  if (!MAY_BE_TYPED.test(cell)) return cell === '' ? undefined : cell;
+  if (/^[-\d]/.test(cell)) return NUMBER.test(cell) ? exactNumber(cell) : cell;
   // The NULL of PostgreSQL's COPY and of MySQL. In lower case, it is a line end.
   if (cell.startsWith('\\')) return cell === '\\N' ? null : cell;
-  if (/^[tf]/i.test(cell)) return cell.length === 'true'.length;
-  // The other words in `TYPED` are spellings of null.
+  if (/^[tf]/i.test(cell)) return cell.toLowerCase() === 'true';
+  // The other words in `MAY_BE_TYPED` are spellings of null.
   if (/^[a-z<]/i.test(cell)) return null;
   // `="007"` keeps Excel from changing a cell.
   if (cell.startsWith('=')) return /^="[^"]*"$/.test(cell) ? parseCell(cell.slice(2, -1)) : cell;
-  const text =
-    !cell.startsWith('"') && ODD_DIGITS.test(cell) ? cell.replaceAll(TOKEN, respellLikeCell) : cell;
+  return parseJsonOrEdn(cell);
+}
+
+/** A cell that is neither stays text. */
+function parseJsonOrEdn(cell: string): Json {
+  const needsRespelling = !cell.startsWith('"') && MAY_NEED_RESPELLING.test(cell);
+  const text = needsRespelling ? cell.replaceAll(TOKEN, respellLikeCell) : cell;
   // A failed JSON.parse is slow, so it does not get what is plainly EDN.
   if (/^(?:#|[[{]+:|\[\w+ [^,])/.test(cell)) return onlyForm(text) ?? cell;
   try {

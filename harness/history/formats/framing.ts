@@ -63,7 +63,8 @@ export function findFrame(head: string, recognises: (text: string) => boolean): 
       if (recognises(inner) && (prefixes.length > 0 || titleLines <= TITLE_MAX))
         return { above, prefixes, inner };
     }
-    return unframed;
+    // The history must begin at the first line that is not prose.
+    break;
   }
   return unframed;
 }

@@ -76,8 +76,8 @@ class JepsenTextParser implements HistoryParser {
   /** Whether operations follow the name of a logger. The first operation decides. */
   #hasLogger: boolean | undefined;
   #isTestOver = false;
-  /** The position in a report of Knossos: `last` before the history's last operation, `over` behind it. */
-  #report: 'none' | 'last' | 'over' = 'none';
+  /** A report of Knossos goes on after the history, with lines that only look like operations. */
+  #report: 'within history' | 'before last operation' | 'after history' = 'within history';
 
   constructor(builder: HistoryBuilder) {
     this.#builder = builder;
@@ -87,7 +87,7 @@ class JepsenTextParser implements HistoryParser {
     this.#scanner.bytes = bytes;
     for (let start = 0; start <= bytes.length;) {
       this.#line += 1;
-      const canScan = this.#hasLogger !== undefined && this.#report === 'none' && !this.#isTestOver;
+      const canScan = this.#hasLogger !== undefined && this.#report === 'within history' && !this.#isTestOver;
       const entry = canScan ? scanLine(this.#scanner, start, this.#hasLogger === true) : undefined;
       const newline = entry === undefined ? bytes.indexOf(NEWLINE, start) : this.#scanner.position;
       const end = newline === -1 ? bytes.length : newline;
@@ -103,23 +103,24 @@ class JepsenTextParser implements HistoryParser {
   }
 
   #read(line: string, torn: boolean): void {
-    const { logged, columns } = splitLine(line);
-    if (!LOOKS_LIKE_OPERATION.test(columns) || (this.#report === 'over' && !logged)) {
+    const { hasLogger, columns } = splitLine(line);
+    if (!LOOKS_LIKE_OPERATION.test(columns) || (this.#report === 'after history' && !hasLogger)) {
       if (line.trim() !== '') this.#skippedLines += 1;
       if (TEST_OVER.test(line)) this.#isTestOver = true;
-      if (REPORT.test(line) && this.#hasLogger !== undefined) this.#report = 'over';
-      if (REPORT_LAST.test(line) && this.#report === 'none') this.#report = 'last';
+      if (REPORT.test(line) && this.#hasLogger !== undefined) this.#report = 'after history';
+      if (REPORT_LAST.test(line) && this.#report === 'within history') this.#report = 'before last operation';
       return;
     }
-    if (this.#report === 'last') this.#report = 'over';
-    this.#hasLogger ??= logged;
-    if (this.#hasLogger !== logged) {
+    if (this.#report === 'before last operation') this.#report = 'after history';
+    this.#hasLogger ??= hasLogger;
+    if (this.#hasLogger !== hasLogger) {
       const expected = this.#hasLogger
         ? 'a logger before the operation'
         : 'an operation without a logger prefix';
       throw this.#malformed(`expected ${expected}, as in the lines before, got ${abridge(line)}`);
     }
-    if (this.#isTestOver) this.#builder.noteSeveral('the log has more operations after the end of a test');
+    if (this.#isTestOver)
+      this.#builder.noteSeveralHistories('the log has more operations after the end of a test');
     const fields = this.#parseColumns(columns, line);
     if (torn && fields['type'] === 'ok' && MAY_BE_CUT.test(columns)) {
       this.#builder.hint(
@@ -249,12 +250,12 @@ function parseNemesisFields(rest: string): Fields {
 }
 
 /** The part of the line that may be an operation, and whether the name of a logger comes before it. */
-function splitLine(line: string): { logged: boolean; columns: string } {
+function splitLine(line: string): { hasLogger: boolean; columns: string } {
   const start = AT_LINE_START.test(line) ? 0 : loggerEnd(line);
   const columns = line.slice(start).trim();
   // Some writers print each operation as a vector.
   const isVector = columns.startsWith('[') && columns.endsWith(']');
-  return { logged: start > 0, columns: isVector ? columns.slice(1, -1) : columns };
+  return { hasLogger: start > 0, columns: isVector ? columns.slice(1, -1) : columns };
 }
 
 /** The position behind the prefix of a logger, or 0 if the line has none. */

@@ -68,7 +68,7 @@ class JsonlParser implements HistoryParser {
       const isLine =
         cursor.lines === 0 && (cursor.position === bytes.length || bytes[cursor.position] === NEWLINE);
       if (entry !== undefined && isLine) {
-        if (scanner.isWhole(entry)) this.#builder.addWhole(entry, this.#line);
+        if (scanner.isWhole(entry)) this.#builder.addChecked(entry, this.#line);
         else this.#builder.add(entry, this.#line);
         start = cursor.position + 1;
       } else {

@@ -27,7 +27,7 @@ const [NEWLINE, SPACE, OPEN, CLOSE, COMMA, ZERO, LETTER_R, LETTER_W] = Buffer.fr
 /** Numbers with this many digits are always exact. */
 const DIGITS_MAX = 15;
 const NOT_PLAIN = -1;
-const FIRST_LENGTH = 1 << 14;
+const INITIAL_CAPACITY = 1 << 14;
 
 /** An integer, or its text if a number would round it and could make two different values equal. */
 type Integer = number | string;
@@ -37,7 +37,8 @@ type Integer = number | string;
  * far less memory than a set of all numbers. Plain lists would make V8 enlarge its heap by megabytes.
  */
 class TransactionStarts {
-  #pairs = new Float64Array(FIRST_LENGTH);
+  /** Each transaction has two places: its number, and then its line. */
+  #pairs = new Float64Array(INITIAL_CAPACITY);
   #length = 0;
   /** The numbers that `#pairs` has rounded, by place. */
   readonly #long = new Map<number, string>();
@@ -69,7 +70,7 @@ class TransactionStarts {
       if (repeated.has(pairs[at])) begun.set(txn, pairs[at + 1]);
     }
     // The check needs the memory before the garbage collector would free it.
-    if (this.#length > FIRST_LENGTH) for (const { buffer } of [pairs, sorted]) buffer.transfer(0);
+    if (this.#length > INITIAL_CAPACITY) for (const { buffer } of [pairs, sorted]) buffer.transfer(0);
     return undefined;
   }
 }
@@ -102,6 +103,7 @@ class StepParser implements HistoryParser {
   constructor(builder: HistoryBuilder, sink: StepSink) {
     this.#builder = builder;
     this.#sink = sink;
+    // An order is set only in the second reading, after `end` has thrown `OutOfOrder`.
     this.#regrouped = builder.options.order === undefined ? undefined : [];
     const numbers = new ProcessNumbers(() => true);
     this.#processOf = (session) => {
@@ -114,8 +116,8 @@ class StepParser implements HistoryParser {
   take({ bytes }: TextBlock): void {
     for (let start = 0; start <= bytes.length;) {
       this.line += 1;
-      const end = this.#scan(bytes, start);
-      start = (end === NOT_PLAIN ? this.#match(bytes, start) : end) + 1;
+      const end = this.#scanPlainLine(bytes, start);
+      start = (end === NOT_PLAIN ? this.#parseLine(bytes, start) : end) + 1;
     }
   }
 
@@ -130,7 +132,7 @@ class StepParser implements HistoryParser {
   }
 
   /** Reads a line of four plain numbers straight from its bytes. Returns where it ends, or NOT_PLAIN. */
-  #scan(bytes: Buffer, start: number): number {
+  #scanPlainLine(bytes: Buffer, start: number): number {
     const { length } = bytes;
     const fields = this.#fields;
     let at = start + 2;
@@ -155,7 +157,7 @@ class StepParser implements HistoryParser {
   }
 
   /** Reads any other line. Returns where it ends. */
-  #match(bytes: Buffer, start: number): number {
+  #parseLine(bytes: Buffer, start: number): number {
     const newline = bytes.indexOf(NEWLINE, start);
     const end = newline === -1 ? bytes.length : newline;
     const text = bytes.toString('utf8', start, end);
@@ -167,13 +169,8 @@ class StepParser implements HistoryParser {
         `expected r(key,value,session,txn) or w(key,value,session,txn), got ${text.slice(0, 60)}`,
       );
     }
-    this.#step(
-      match[1] === 'w',
-      parseInteger(match[2]),
-      parseInteger(match[3]),
-      parseInteger(match[4]),
-      parseInteger(match[5]),
-    );
+    const [key, value, session, txn] = match.slice(2).map(parseInteger);
+    this.#step(match[1] === 'w', key, value, session, txn);
     return end;
   }
 
@@ -210,7 +207,7 @@ function parseInteger(digits: string): Integer {
 /** Makes an invocation and a completion of each transaction, for checks that take operations. */
 function entryParser(builder: HistoryBuilder): HistoryParser {
   let open: { process: number; type: 'ok' | 'fail'; line: number; steps: Step[] } | undefined;
-  const add = (): void => {
+  const finishOpen = (): void => {
     if (open === undefined) return;
     const { process, type, line, steps } = open;
     const invokedSteps = steps.map(([f, key, value]) => [f, key, f === 'r' ? null : value]);
@@ -219,7 +216,7 @@ function entryParser(builder: HistoryBuilder): HistoryParser {
   };
   const parser: StepParser = new StepParser(builder, {
     begin(process, hasCommitted) {
-      add();
+      finishOpen();
       open = { process, type: hasCommitted ? 'ok' : 'fail', line: parser.line, steps: [] };
     },
     step: (isWrite, key, value) => void open?.steps.push([isWrite ? 'w' : 'r', key, value]),
@@ -228,7 +225,7 @@ function entryParser(builder: HistoryBuilder): HistoryParser {
     take: (block) => parser.take(block),
     end() {
       parser.end();
-      add();
+      finishOpen();
     },
   };
 }

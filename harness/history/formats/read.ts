@@ -144,6 +144,7 @@ export async function withHistory<T>(
   } finally {
     await blocks.return();
   }
+  // The file was out of order.
   return withHistory(path, { ...options, order: 'index' }, use);
 }
 

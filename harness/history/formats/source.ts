@@ -76,10 +76,7 @@ export class TextBlock {
   }
 }
 
-/**
- * A line is not valid text, and its number is unknown because lines were not counted. Reading the file again with a
- * count finds it.
- */
+/** A line is not valid text, and its number is unknown. Reading the file again, and counting lines, finds it. */
 export class UncountedLine extends UsageError {}
 
 /** Bytes that wait for more. They stay in one buffer, so that reading leaves no garbage. */
@@ -193,26 +190,27 @@ export class BlockCutter {
   }
 
   #createBlock(held: Buffer, last: boolean): TextBlock {
-    const isWhole = last && this.#isFirst;
+    const isOnlyBlock = last && this.#isFirst;
     this.#isFirst = false;
     const zeros = last ? countTrailingZeros(held) : 0;
-    if (zeros > 0 && zeros === held.length && isWhole) {
+    if (zeros > 0 && zeros === held.length && isOnlyBlock) {
       throw this.#source.malformed(
         1,
         "expected text, got NUL bytes only: the file's content was lost, possibly in a power failure",
       );
     }
-    const lines = withNewlines(held.subarray(0, held.length - zeros), isWhole, held);
+    const lines = withNewlines(held.subarray(0, held.length - zeros), isOnlyBlock, held);
     const invalidLine = findInvalidLine(lines, last);
     if (invalidLine !== undefined) throw this.#malformed(invalidLine, WRONG_ENCODING);
     this.#linesBefore = this.#countsLines ? (this.#linesBefore ?? 0) + newlinesIn(lines) : undefined;
     const bytes = withoutUnseen(lines);
     if (bytes[bytes.length - 1] === NEWLINE) return new TextBlock(bytes.subarray(0, -1), false, zeros);
+    // Without a newline, the last block is torn, and any other was cut within a line that continues.
     return new TextBlock(bytes, last, zeros, !last);
   }
 }
 
-/** The offset behind a closing brace near the end of the last line, or 0. `withoutUnseen` needs whole strings. */
+/** The offset behind a late closing brace of the last line, or 0. `withoutUnseen` needs strings to stay uncut. */
 function findCutAfterBrace(bytes: Buffer): number {
   const start = bytes.lastIndexOf(NEWLINE) + 1;
   // The line ends of old Macs are recognised only in a whole text.

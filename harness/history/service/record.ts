@@ -2,6 +2,9 @@
  * The service record counts successes and failures by operation, node and key (tally.ts). The waits for a failover
  * or a recovery, the audit and the verdict all read it to decide whether the system serves. It is computed from the
  * history alone, so `splitbrain check` builds the same record from a stored run.
+ *
+ * A *streak* is a series of failures without a success. An *answer* is a failure that shows that the system works, such
+ * as "sold out" (../errors.ts). A call is *served* if it succeeds, or is a refused `mayFail` operation.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import {
@@ -56,7 +59,6 @@ export class ServiceRecord {
   readonly #windows = new Set<ServiceRecord>();
   #accepts: ((call: Call) => boolean) | undefined;
 
-  /** @param mayFail the workload's list of that name */
   constructor(mayFail: readonly string[] = [], answers = new Answers()) {
     this.mayFail = [...MAY_FAIL, ...mayFail];
     this.answers = answers;
@@ -81,7 +83,6 @@ export class ServiceRecord {
     return this.activities.flatMap(({ keys }) => keys.get(keyId) ?? []);
   }
 
-  /** Whether the system has processed the operation: it has succeeded, or is a refused `mayFail` operation. */
   isServed(completion: Operation): boolean {
     return completion.type === 'ok' || (isRefused(completion) && this.mayFail.includes(completion.f));
   }
@@ -98,7 +99,7 @@ export class ServiceRecord {
   /** Takes each entry of the history, and what the audit does outside the history. */
   add(entry: Operation): void {
     if (!isClient(entry)) {
-      this.#addEvent(entry);
+      this.#addNemesisEntry(entry);
       return;
     }
     for (const window of this.#windows) window.add(entry);
@@ -115,63 +116,59 @@ export class ServiceRecord {
     if (this.#accepts?.(call) ?? true) this.#addCall(call);
   }
 
-  #addEvent(entry: Operation): void {
-    const { hasHadFault, healedNs } = this.faults;
+  #addNemesisEntry(entry: Operation): void {
+    const { hasHadFault: hadFaultBefore, healedNs: healedNsBefore } = this.faults;
     this.answers.add(entry);
     this.faults.add(entry);
-    if (this.faults.healedNs !== healedNs) for (const counts of this.nodes.values()) counts.after = 0;
+    if (this.faults.healedNs !== healedNsBefore) for (const counts of this.nodes.values()) counts.after = 0;
     // Roles are decided once, at the first fault, because later failures may come from faults and not from followers.
-    if (this.faults.hasHadFault && !hasHadFault)
+    if (this.faults.hasHadFault && !hadFaultBefore)
       for (const activity of this.activities)
         activity.hasRoles = activity.keys.values().some((key) => key.hasNodeThatOnlyFails);
   }
 
-  /**
-   * The tallies count refusals differently. An answer such as "sold out" is a success overall and for the node, but a
-   * failure for the key. A refused `mayFail` operation ends the streaks of its key and node, but not the overall one.
-   */
   #addCall(call: Call): void {
     const { invoke, completion } = call;
     const { node } = completion;
     const activity = this.#getActivity(invoke);
     const key = activity.keys.getOrInsertComputed(toKeyId(invoke.key), () => new KeyTally(invoke.key));
-    const overall = [this.total, activity];
-    const onKey = node === undefined ? [key] : [key, key.nodes.getOrInsertComputed(node, () => new Tally())];
-    const onNode =
-      node === undefined ? [] : [activity.nodes.getOrInsertComputed(node, () => new NodeTally())];
-    if (node !== undefined) this.nodes.getOrInsertComputed(node, () => ({ before: 0, after: 0 }));
+    const keyTallies: Tally[] = [key];
+    const nodeTallies: NodeTally[] = [];
+    if (node !== undefined) {
+      keyTallies.push(key.nodes.getOrInsertComputed(node, () => new Tally()));
+      nodeTallies.push(activity.nodes.getOrInsertComputed(node, () => new NodeTally()));
+      this.nodes.getOrInsertComputed(node, () => ({ before: 0, after: 0 }));
+    }
     activity.calls++;
     if (isRefusal(completion)) activity.refusals.push(completion);
 
     const isAnswer = this.answers.has(completion);
     const isServed = this.isServed(completion);
-    for (const tally of onNode) {
+    const nodeWorks = isServed || isAnswer;
+    for (const tally of nodeTallies) {
       tally.triedNs = completion.time;
       // A refusal that is not known to be normal says nothing about the node's health.
-      const works = isServed || isAnswer;
-      if (works || !isRefusal(completion)) tally.addAttempt(call, works);
+      if (nodeWorks || !isRefusal(completion)) tally.addAttempt(call, nodeWorks);
     }
-    if (completion.type === 'ok') this.#addAcknowledgement(call, activity, key);
-    if (completion.type === 'ok' || isAnswer) this.#addSuccess(call, overall, onNode);
-    // A follower refuses a `mayFail` operation too, so such a refusal neither begins nor ends a stall.
+    if (completion.type === 'ok') this.#addOk(call, activity, key);
+
+    // Overall, an answer is a success. A refused `mayFail` operation counts as neither, for a follower refuses it too.
+    const overall = [this.total, activity];
+    if (completion.type === 'ok' || isAnswer) this.#addSuccess(call, overall, nodeTallies);
     else if (isError(completion) || !this.mayFail.includes(invoke.f)) this.#addFailure(call, overall);
 
+    // For the key, only a served call ends a streak, because a key can be stuck behind an answer such as "locked".
     if (isServed) {
       if (key.failing !== undefined) this.#normalRefusals.addEndedSeries(key.failing);
-      for (const tally of [activity, ...onKey, ...onNode]) tally.served = invoke;
-      for (const tally of [...onKey, ...onNode]) tally.addResponse(call);
-      return;
+      for (const tally of [activity, ...keyTallies, ...nodeTallies]) tally.served = invoke;
+      for (const tally of [...keyTallies, ...nodeTallies]) tally.addResponse(call);
+    } else {
+      if (isRefused(completion) && this.#isUnrelatedToFaults(key)) this.#normalRefusals.add(completion);
+      this.#addFailure(call, isAnswer ? keyTallies : [...keyTallies, ...nodeTallies]);
     }
-    if (isRefused(completion) && this.#isUnrelatedToFaults(key)) this.#normalRefusals.add(completion);
-    // A key can be stuck behind a refusal that is otherwise normal, such as "locked".
-    this.#addFailure(call, isAnswer ? onKey : [...onKey, ...onNode]);
   }
 
-  #addAcknowledgement(
-    { completion: { node, time }, isFaultFree }: Call,
-    activity: Activity,
-    key: KeyTally,
-  ): void {
+  #addOk({ completion: { node, time }, isFaultFree }: Call, activity: Activity, key: KeyTally): void {
     this.firstSuccessNs = Math.min(this.firstSuccessNs, time);
     key.firstServedNs ??= time;
     key.successes++;
@@ -182,11 +179,11 @@ export class ServiceRecord {
     if (counts !== undefined) counts[this.faults.hasHadFault ? 'after' : 'before']++;
   }
 
-  #addSuccess(call: Call, overall: readonly Tally[], onNode: readonly Tally[]): void {
+  #addSuccess(call: Call, overall: readonly Tally[], nodeTallies: readonly Tally[]): void {
     for (const tally of overall)
       if (tally.failing && measureStreakNs(tally.failing) >= KEPT_STREAK_NS_MIN)
         this.endedStreaks.push({ tally, streak: tally.failing, endedNs: call.completion.time });
-    for (const tally of [...overall, ...onNode]) {
+    for (const tally of [...overall, ...nodeTallies]) {
       tally.successes++;
       tally.addResponse(call);
     }
@@ -198,9 +195,9 @@ export class ServiceRecord {
       kind: describeErrorKind(call.completion),
       message: describeErrorMessage(call.completion),
     };
-    const errors = Number(isError(call.completion));
+    const countsAsError = isError(call.completion);
     for (const tally of tallies) {
-      tally.errors += errors;
+      if (countsAsError) tally.errors++;
       tally.addFailure(call, error, hasHadFault ? changedNs : 0);
     }
   }

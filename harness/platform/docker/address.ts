@@ -153,16 +153,18 @@ function readCertificates(directory: string): ConnectionOptions {
 
 function findSocket(): string {
   const runtimeDirectory = process.env.XDG_RUNTIME_DIR;
+  const inRuntimeDirectory = (path: string): string | undefined =>
+    runtimeDirectory === undefined ? undefined : join(runtimeDirectory, path);
   const uid = process.geteuid?.();
   const sockets = [
     DEFAULT_SOCKET,
-    ...(runtimeDirectory === undefined ? [] : [join(runtimeDirectory, 'docker.sock')]),
+    inRuntimeDirectory('docker.sock'),
     join(ensureHome(), '.docker/run/docker.sock'),
     join(ensureHome(), '.docker/desktop/docker.sock'),
-    ...(uid === undefined ? [] : [`/run/user/${uid}/docker.sock`]),
-    ...(uid === 0 ? ['/run/podman/podman.sock'] : []),
-    ...(runtimeDirectory === undefined ? [] : [join(runtimeDirectory, 'podman/podman.sock')]),
-  ].filter((socket) => existsSync(socket));
+    uid === undefined ? undefined : `/run/user/${uid}/docker.sock`,
+    uid === 0 ? '/run/podman/podman.sock' : undefined,
+    inRuntimeDirectory('podman/podman.sock'),
+  ].filter((socket): socket is string => socket !== undefined && existsSync(socket));
   // A user outside the group `docker` may have a rootless engine beside the system's.
   return sockets.find(isWritable) ?? sockets.at(0) ?? DEFAULT_SOCKET;
 }

@@ -95,15 +95,15 @@ export function createResetScript(connections: readonly Connection[]): string {
     'COMMIT',
     'END',
     '}',
-    `show() { perl -MSocket -e '${SEND_RAW_PACKETS}' "$@"; }`,
+    `send_packets() { perl -MSocket -e '${SEND_RAW_PACKETS}' "$@"; }`,
     'rules -I',
     "trap 'rules -D' EXIT",
     `for try in $(seq ${SYN_ATTEMPTS}); do`,
-    `  show ${packets('there', 'here')}`,
+    `  send_packets ${packets('there', 'here')}`,
     `  [ -n "$(${remaining})" ] || break`,
     `  sleep ${TRY_AGAIN_S}`,
     'done',
-    `show ${packets('here', 'there')}`,
+    `send_packets ${packets('here', 'there')}`,
     remaining,
   ].join('\n');
 }

@@ -74,10 +74,11 @@ export class RunMarks {
 
   /** Lets other users pass through the directories above a private one, so that its owner can reach it. */
   openPathTo(directory: string): void {
-    const outside = dirname(dirname(this.file));
+    const temporaryRoot = dirname(dirname(this.file));
     for (let above = dirname(directory); above !== dirname(above); above = dirname(above)) {
       const { mode } = statSync(above);
-      if (above.length > outside.length) chmodSync(above, mode | PASSABLE);
+      const isOurs = above.length > temporaryRoot.length;
+      if (isOurs) chmodSync(above, mode | PASSABLE);
       else if ((mode & PASSABLE) === 0)
         throw new UsageError(
           `system.user: other users cannot enter ${above}, which holds the nodes' data; set TMPDIR=/tmp`,

@@ -143,6 +143,7 @@ export class NodeProcess {
   async kill(): Promise<void> {
     this.#dutyCycle?.end();
     if (!this.isDown) {
+      // Stopped first, so that no process can fork, or react to the death of another.
       this.#signalGroup('SIGSTOP');
       this.#killed ??= killGroup(this.#group);
     }
@@ -215,7 +216,9 @@ export class NodeProcess {
     const { pid, exitCode, signalCode } = this.#child;
     if (pid === undefined || exitCode !== null || signalCode !== null) return 'down';
     const entry = findProcess(pid);
-    return entry?.isHeldByTracer === true && !this.#paused ? 'running' : (entry?.state ?? 'down');
+    if (entry === undefined) return 'down';
+    // A tracer stops the process again and again, which is not a pause.
+    return entry.isHeldByTracer && !this.#paused ? 'running' : entry.state;
   }
 
   /** Signals all processes that are still in the system's process group, atomically. */

@@ -168,6 +168,7 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
   }
 
   #createConfig(id: NodeId, incarnation: number, ips: ReadonlyMap<NodeId, string>): NodeConfig {
+    const { seed, rarePaths, options } = this.plan;
     const peers = [...ips.keys()].filter((peer) => peer !== id).map((peer) => [peer, `${peer}:${PEER_PORT}`]);
     return {
       id,
@@ -177,13 +178,11 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
       clientPort: CLIENT_PORT,
       dataDirectory: DATA_DIRECTORY,
       // The seed differs in each incarnation. Otherwise a restarted node would repeat its random choices.
-      seed: `${this.plan.seed}/${id}/${incarnation}`,
+      seed: `${seed}/${id}/${incarnation}`,
       spares: this.spares,
       troubleFile: FAULT_STATE_PATH,
-      options: this.plan.options,
-      ...(this.plan.rarePaths === undefined
-        ? {}
-        : { rarePaths: { seed: this.plan.seed, share: this.plan.rarePaths } }),
+      options,
+      ...(rarePaths !== undefined && { rarePaths: { seed, share: rarePaths } }),
     };
   }
 

@@ -138,10 +138,10 @@ async function diagnoseKernel(engine: DockerEngine, image: string): Promise<Find
   const environment = {
     RULES: createFilterRules('probe', [{ from: 'probe', to: 'probe' }], addresses, true),
   };
-  const shot = { image, environment, network: 'none', labels: labelsFor('doctor') };
+  const container = { image, environment, network: 'none', labels: labelsFor('doctor') };
   const findings: Finding[] = [];
   for (const { name, tool, script, detail, ...ifMissing } of KERNEL_FEATURES) {
-    const { exitCode, output } = await runOnce(engine, { ...shot, command: ['sh', '-c', script] });
+    const { exitCode, output } = await runOnce(engine, { ...container, command: ['sh', '-c', script] });
     const failure = `${tool} does not work in a container: ${output.trim() || `exit code ${exitCode}`}`;
     findings.push(exitCode === 0 ? { name, status: 'ok', detail } : { name, detail: failure, ...ifMissing });
   }
@@ -149,11 +149,15 @@ async function diagnoseKernel(engine: DockerEngine, image: string): Promise<Find
 }
 
 /** Limits of the kernel that the engine reports, and what does not work without them. */
-const LIMITS: Readonly<Record<string, readonly [field: string, cost: string]>> = {
-  processor: ['CpuCfsQuota', 'CPU starvation cannot be injected into containers'],
-  memory: ['MemoryLimit', 'out-of-memory faults cannot be injected into containers'],
-  swap: ['SwapLimit', 'a container that runs out of memory on a machine with swap space gets slow first'],
-};
+const LIMITS = [
+  { name: 'processor', field: 'CpuCfsQuota', cost: 'CPU starvation cannot be injected into containers' },
+  { name: 'memory', field: 'MemoryLimit', cost: 'out-of-memory faults cannot be injected into containers' },
+  {
+    name: 'swap',
+    field: 'SwapLimit',
+    cost: 'a container that runs out of memory on a machine with swap space gets slow first',
+  },
+];
 
 /** Debian 12's rootless Podman has this driver by default. */
 const SLOW_STORAGE: Finding = {
@@ -164,33 +168,29 @@ const SLOW_STORAGE: Finding = {
   remedy: 'use the driver overlay (docs/reference/podman.md#without-root)',
 };
 
+type EngineInfo = Record<string, unknown>;
+
 async function diagnoseSettings(engine: DockerEngine): Promise<Finding[]> {
-  const info = (await engine.ask('report its settings', (docker) => docker.info())) as Record<
-    string,
-    unknown
-  >;
+  const info = (await engine.ask('report its settings', (docker) => docker.info())) as EngineInfo;
   return [diagnoseLimits(info), ...(info['Driver'] === 'vfs' ? [SLOW_STORAGE] : [])];
 }
 
-function diagnoseLimits(info: Record<string, unknown>): Finding {
+function diagnoseLimits(info: EngineInfo): Finding {
   const name = 'Limits';
   const detail = explainMissingCgroups(info);
   if (detail !== undefined) {
     const cost = 'pauses, CPU starvation and out-of-memory faults cannot be injected into containers';
     return { name, status: 'limited', detail, cost, remedy: CGROUP_REMEDY };
   }
-  const missingLimits = Object.keys(LIMITS).filter((limit) => info[LIMITS[limit][0]] !== true);
-  if (missingLimits.length === 0)
-    return {
-      name,
-      status: 'ok',
-      detail: `the kernel limits ${Object.keys(LIMITS).join(', ')} of containers`,
-    };
+  const missing = LIMITS.filter(({ field }) => info[field] !== true);
+  const list = (limits: typeof LIMITS): string => limits.map((limit) => limit.name).join(', ');
+  if (missing.length === 0)
+    return { name, status: 'ok', detail: `the kernel limits ${list(LIMITS)} of containers` };
   return {
     name,
     status: 'limited',
-    detail: `the kernel does not limit ${missingLimits.join(', ')} of containers`,
-    cost: missingLimits.map((limit) => LIMITS[limit][1]).join('; '),
+    detail: `the kernel does not limit ${list(missing)} of containers`,
+    cost: missing.map(({ cost }) => cost).join('; '),
     remedy:
       'boot a kernel with the cgroup controllers for CPU and memory enabled (cgroup_enable=memory swapaccount=1)',
   };

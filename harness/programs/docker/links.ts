@@ -78,7 +78,7 @@ export class DockerLinks {
         const until = performance.now() + HALF_OPEN_MS;
         this.#halfOpen.push(...open.map((connection) => ({ ...connection, until })));
         await network.apply();
-        await network.forget(senders);
+        await network.dropSilently(senders);
       }),
     );
   }

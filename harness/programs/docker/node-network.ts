@@ -80,17 +80,17 @@ export class NodeNetwork {
     this.#options = options;
   }
 
-  /** The script that runs as root at the next start. */
-  scriptForNextStart(): string {
+  /** Forgets the previous incarnation, and returns the script that runs as root at the next start. */
+  prepareNextStart(): string {
     this.close();
     this.#incarnations++;
     this.#installed = { redirects: false, queues: false, hosts: '' };
     // Turns DNS off: a node needs only the hosts file, and asking a name server for a missing name takes seconds.
-    return [this.#createScript(true, true), "printf 'hosts: files\\n' > /etc/nsswitch.conf", ''].join('\n');
+    return [this.#planChanges('start'), "printf 'hosts: files\\n' > /etc/nsswitch.conf", ''].join('\n');
   }
 
-  /** Starts the shell, and the agent if links are disturbed, after the node's program has started. */
-  async started(): Promise<void> {
+  /** Starts the shell, and the agent if links are disturbed. */
+  async afterStart(): Promise<void> {
     // The shell is opened now, so that the first fault need not wait for it.
     await this.#runUnlessDown(':');
     if (this.#listAgentLinks().length > 0) await this.apply();
@@ -116,14 +116,15 @@ export class NodeNetwork {
   async #applyScript(): Promise<void> {
     const before = { ...this.#installed };
     try {
-      await this.#runUnlessDown(this.#createScript(false, !this.#node.isPaused));
+      await this.#runUnlessDown(this.#planChanges(this.#node.isPaused ? 'paused' : 'running'));
     } catch (error) {
+      // The script has failed, so the next one must install everything that this one was to.
       this.#installed = before;
       throw error;
     }
   }
 
-  async resumed(): Promise<void> {
+  async afterResume(): Promise<void> {
     if (this.#isApplyDueOnResume) await this.apply();
   }
 
@@ -143,7 +144,7 @@ export class NodeNetwork {
   }
 
   /** Ends the connections from these peers. The rules for half-open connections keep the peers from noticing. */
-  async forget(senders: readonly NodeId[]): Promise<void> {
+  async dropSilently(senders: readonly NodeId[]): Promise<void> {
     await this.#endConnections(senders, 'sport');
   }
 
@@ -162,12 +163,12 @@ export class NodeNetwork {
     this.#isApplyDueOnResume = false;
   }
 
-  /** Only a script that runs inside the container can change its files. */
-  #createScript(isFresh: boolean, isInside: boolean): string {
+  /** Returns the script that applies the state, and updates `#installed` as if it had run. */
+  #planChanges(when: 'start' | 'running' | 'paused'): string {
     const { id, addresses, networkState } = this.#options;
     const { cuts, halfOpen, shapes, netem } = networkState();
     const redirects = this.#listAgentLinks().map(({ listen, to }) => ({ to, listen }));
-    const rules = [createFilterRules(id, cuts, addresses, isFresh, halfOpen)];
+    const rules = [createFilterRules(id, cuts, addresses, when === 'start', halfOpen)];
     if (redirects.length > 0 || this.#installed.redirects) {
       rules.push(createRedirectRules(redirects, addresses, !this.#installed.redirects));
       this.#installed.redirects = true;
@@ -183,7 +184,7 @@ export class NodeNetwork {
       this.#installed.queues = true;
     }
     const hosts = this.#createHostsFile();
-    if (isInside && hosts !== this.#installed.hosts) {
+    if (when !== 'paused' && hosts !== this.#installed.hosts) {
       parts.push(`printf '${hosts.replaceAll('\n', '\\n')}' > /etc/hosts`);
       this.#installed.hosts = hosts;
     }
@@ -253,7 +254,7 @@ export class NodeNetwork {
       const found = await stateAfterFailure(error, isPaused ? 'paused' : 'running', () => this.#node.state());
       if (found === 'down') return undefined;
       if (found === 'paused') {
-        // Files and the agent cannot be reached from another container; they follow when the node resumes.
+        // The script runs again from another container, which cannot write the node's hosts file.
         this.#isApplyDueOnResume = true;
         this.#installed.hosts = '';
       }

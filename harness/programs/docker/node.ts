@@ -59,10 +59,7 @@ export class DockerNode {
   #silentExits = '';
   #restarts = 0;
   #processorShare = 1;
-  /**
-   * The script to run whenever the node starts or resumes. `limit` stays set until it is lifted, and `restore` runs
-   * once.
-   */
+  /** Applied at each start and resume. `limit` stays set until it is lifted, and `restore` runs once. */
   #descriptorChange: keyof typeof DESCRIPTOR_SCRIPTS | undefined;
   /** The files as they are in the container, by path. */
   #written = new Map<string, string>();
@@ -120,11 +117,11 @@ export class DockerNode {
       if (isShared && (await this.state()) !== 'down') return;
       if (this.container !== undefined) {
         if (!this.#wasKilled) await this.#recordExit();
-        await this.#putFiles(this.#filesOfNextStart());
-        await this.#startAgain();
+        await this.#putFiles(this.#beginIncarnation());
+        await this.#startOnSamePort();
         this.#wasKilled = false;
         this.isPaused = false;
-        await Promise.all([this.#network.started(), this.#waitUntilReady(signal)]);
+        await Promise.all([this.#network.afterStart(), this.#waitUntilReady(signal)]);
       } else {
         await this.#launch(signal);
         await this.#applyCpuLimit();
@@ -145,7 +142,7 @@ export class DockerNode {
     return this.#serially(async () => {
       await this.#requiredContainer.resume();
       this.isPaused = false;
-      await this.#network.resumed();
+      await this.#network.afterResume();
       await this.#applyDescriptors();
     });
   }
@@ -163,8 +160,8 @@ export class DockerNode {
     return this.#serially(async () => {
       if (this.container === undefined) return;
       const command = ['sh', '-c', `printf %s "$TEXT" > ${path}.new && mv ${path}.new ${path}`];
-      if (await this.#runInside(command, `${path} could not be written`, { TEXT: text }))
-        this.#written.set(path, text);
+      const isWritten = await this.#tryRunInside(command, `${path} could not be written`, { TEXT: text });
+      if (isWritten) this.#written.set(path, text);
       else await this.#putFiles(new Map([[path, text]]));
     });
   }
@@ -192,7 +189,7 @@ export class DockerNode {
     const command = ['sh', '-c', 'echo "$LINE" > /proc/1/fd/1'];
     const problem = 'splitbrain could not write an end marker to the container output';
     const { text, doubt } = await readWholeLog({
-      write: (LINE) => this.#runInside(command, problem, { LINE }),
+      write: (LINE) => this.#tryRunInside(command, problem, { LINE }),
       read: () => this.log(),
     });
     await writeFile(join(directory, 'node.log'), hideInLines(text + this.#silentExits));
@@ -218,7 +215,7 @@ export class DockerNode {
     this.#hostPort = port;
     const { id, infra } = this.#options;
     const created = Promise.withResolvers<undefined>();
-    const files = this.#filesOfNextStart();
+    const files = this.#beginIncarnation();
     this.#written = new Map(files);
     const container = new NodeContainer({
       ...this.#options,
@@ -238,7 +235,7 @@ export class DockerNode {
       // Both conditions are needed: `start` waits for the ports of a container that exited at once, and a port that
       // responds may belong to another program.
       await Promise.all([started, this.#waitUntilReady(AbortSignal.any([signal, failed.signal]))]);
-      await this.#network.started();
+      await this.#network.afterStart();
     } catch (error) {
       failed.abort();
       // Waits until the container exists, because the clean-up would miss one that is still being created.
@@ -256,19 +253,16 @@ export class DockerNode {
 
   async #applyDescriptors(): Promise<void> {
     if (this.#descriptorChange === undefined || this.container === undefined) return;
-    const command = [
-      'sh',
-      '-e',
-      '-c',
-      `read -r pid < ${PID_PATH}\n${DESCRIPTOR_SCRIPTS[this.#descriptorChange]}`,
-    ];
-    if (!(await this.#runInside(command, 'its limit of open files could not be changed'))) return;
+    const script = `read -r pid < ${PID_PATH}\n${DESCRIPTOR_SCRIPTS[this.#descriptorChange]}`;
+    const command = ['sh', '-e', '-c', script];
+    if (!(await this.#tryRunInside(command, 'its limit of open files could not be changed'))) return;
     if (this.#descriptorChange === 'restore') this.#descriptorChange = undefined;
   }
 
-  #filesOfNextStart(): Map<string, string> {
+  /** Returns the files that the container needs for it. */
+  #beginIncarnation(): Map<string, string> {
     const { files } = this.#options;
-    return new Map([[NETWORK_PATH, this.#network.scriptForNextStart()], ...files(++this.#incarnation)]);
+    return new Map([[NETWORK_PATH, this.#network.prepareNextStart()], ...files(++this.#incarnation)]);
   }
 
   /** Writes the files that the container does not have yet. Works in any state, but not atomically. */
@@ -284,7 +278,7 @@ export class DockerNode {
     if (!state.Running) this.#silentExits += silentExitLine(await this.log(), describeExit(state));
   }
 
-  async #startAgain(): Promise<void> {
+  async #startOnSamePort(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
         await this.#requiredContainer.start();
@@ -340,7 +334,7 @@ export class DockerNode {
   }
 
   /** Returns false if the node is paused or down. Any other failure is a HarnessError that names the `problem`. */
-  async #runInside(
+  async #tryRunInside(
     command: readonly string[],
     problem: string,
     environment: Readonly<Record<string, string>> = {},
@@ -351,6 +345,7 @@ export class DockerNode {
       if (exitCode !== 0) throw this.#error(`${problem}: ${output.trim()}`);
       return true;
     } catch (error) {
+      // Rethrows the error if the node is running.
       await stateAfterFailure(error, 'running', () => this.state());
       return false;
     }
@@ -368,6 +363,7 @@ export class DockerNode {
     if (this.container === undefined) return;
     await this.container.remove();
     this.container = undefined;
+    // The launch is repeated on another port, as the same incarnation.
     this.#incarnation--;
   }
 

@@ -18,7 +18,7 @@ import { exactNumber } from '../../../base/decimal.ts';
 import { canonical, type Json } from '../../../base/json.ts';
 import { closingQuote, DEPTH_MAX, FormReader, TOO_DEEP, type Malformed } from '../entries/form-reader.ts';
 
-/** Each map that is a key within a key doubles the backslashes in the text of that key. */
+/** Each map that is a key within a key doubles the backslashes in that key's text. This many mean over 8 levels. */
 const KEY_TOO_DEEP = '\\'.repeat(255);
 /** The longest hexadecimal number or namespace. Their cost grows faster than their length. */
 const TOKEN_MAX = 1000;
@@ -67,10 +67,7 @@ function kindOf(code: number): number {
   return /\s/.test(String.fromCharCode(code)) ? BLANK | ENDS_TOKEN : 0;
 }
 
-/**
- * Reads all forms of a text. If the text is not EDN, throws the error that `malformed` makes of the line and a
- * message.
- */
+/** Reads all forms of a text. If it is not EDN, throws the error that `malformed` returns. */
 export function readEdn(text: string, malformed: Malformed): readonly Json[] {
   const reader = new EdnReader(text, malformed);
   const forms: Json[] = [];
@@ -88,7 +85,7 @@ export class EdnReader extends FormReader {
   static readonly notation = 'edn';
   #depth = 0;
 
-  /** The vector, list or map may have a tag. */
+  /** Steps into a vector, list or map, which may have a tag. Returns its closing bracket, or undefined for none. */
   enter(): string | undefined {
     const start = this.skip();
     if (this.text[start] === '#') {
@@ -102,7 +99,7 @@ export class EdnReader extends FormReader {
   }
 
   /** Reads the form behind a tag or a `#_`. These nest like collections. */
-  #inner(): Json {
+  #taggedForm(): Json {
     if (++this.#depth > DEPTH_MAX)
       throw this.fail(`tags and collections are nested more than ${DEPTH_MAX} deep`);
     const form = this.form();
@@ -130,7 +127,7 @@ export class EdnReader extends FormReader {
         this.position = end === -1 ? text.length : end;
       } else if (text.startsWith('#_', this.position)) {
         this.position += 2;
-        this.#inner();
+        this.#taggedForm();
       } else return this.position;
     }
   }
@@ -151,7 +148,7 @@ export class EdnReader extends FormReader {
       case '\\':
         return this.#character();
       case '#':
-        return this.#dispatch();
+        return this.#hashForm();
       default:
         return this.#atom();
     }
@@ -201,7 +198,7 @@ export class EdnReader extends FormReader {
   }
 
   #escape(code: string, start: number): string {
-    if (code.length === 5) return String.fromCharCode(parseInt(code.slice(1), 16));
+    if (code.length === 'u0000'.length) return String.fromCharCode(parseInt(code.slice(1), 16));
     const character = ESCAPES[code];
     if (character === undefined) throw this.fail(`a string has the unknown escape \\${code}`, start);
     return character;
@@ -217,8 +214,7 @@ export class EdnReader extends FormReader {
     return character;
   }
 
-  /** Reads a form that begins with `#`. */
-  #dispatch(): Json {
+  #hashForm(): Json {
     const start = this.position;
     this.position += 1;
     const next = this.text[this.position];
@@ -228,7 +224,7 @@ export class EdnReader extends FormReader {
     const tag = this.#token(this.position);
     if (tag === '') throw this.fail('expected a tag after #', start);
     if (tag.startsWith('#')) return tag.slice(1);
-    if (!tag.startsWith(':')) return this.#inner();
+    if (!tag.startsWith(':')) return this.#taggedForm();
     if (tag.length > TOKEN_MAX) throw this.fail(`a namespace is longer than ${TOKEN_MAX} characters`, start);
     this.skip();
     if (this.position >= this.text.length) throw this.ends(`expected a map after #${tag}`, start);

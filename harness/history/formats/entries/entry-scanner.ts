@@ -52,12 +52,12 @@ export class EntryScanner {
   readonly cursor: ValueScanner;
   readonly #patterns: (typeof JOINTS)['json'];
   readonly #root = createJoint(Buffer.alloc(0), 0, []);
-  #joints = 0;
+  #jointCount = 0;
   #view: DataView = new DataView(new ArrayBuffer(0));
   /** Names and latest values of fields, by slot. */
   readonly #names = [...FIELDS];
   readonly #values: Json[] = FIELDS.map(() => null);
-  #fields = 0;
+  #lastFieldSet = 0;
 
   constructor(notation: keyof typeof JOINTS) {
     this.cursor = new ValueScanner(notation === 'edn');
@@ -90,12 +90,12 @@ export class EntryScanner {
 
   /** Whether the latest entry is an operation as it stands, with every field as our recorder would write it. */
   isWhole(entry: JsonObject): entry is JsonObject & Operation {
-    if ((this.#fields & (REQUIRED | OTHER)) !== REQUIRED) return false;
+    if ((this.#lastFieldSet & (REQUIRED | OTHER)) !== REQUIRED) return false;
     const { index, time, process, type, f, error, node = '' } = entry;
     return (
       Number.isSafeInteger(index) &&
       Number.isSafeInteger(time) &&
-      (typeof process === 'number' ? (process & 0x7fffffff) === process : process === 'nemesis') &&
+      (typeof process === 'number' ? isUint31(process) : process === 'nemesis') &&
       (type === 'invoke' || type === 'ok' || type === 'fail' || type === 'info') &&
       typeof f === 'string' &&
       f !== '' &&
@@ -127,7 +127,7 @@ export class EntryScanner {
   }
 
   #learn(previous: Joint): Joint | undefined {
-    if (this.#joints === JOINTS_MAX || previous.next.length === BRANCHES_MAX) return undefined;
+    if (this.#jointCount === JOINTS_MAX || previous.next.length === BRANCHES_MAX) return undefined;
     const { bytes, position } = this.cursor;
     const pattern = previous === this.#root ? this.#patterns.first : this.#patterns.later;
     const match = pattern.exec(bytes.toString('latin1', position, position + JOINT_BYTES_MAX));
@@ -144,15 +144,15 @@ export class EntryScanner {
       slot === END ? previous.slots : [...previous.slots, slot],
     );
     previous.next.push(joint);
-    this.#joints += 1;
+    this.#jointCount += 1;
     return joint;
   }
 
   /** Makes the entry. A literal is several times as fast as adding fields by names that vary. */
   #createEntry({ fields, slots }: Joint): JsonObject {
-    this.#fields = fields;
+    this.#lastFieldSet = fields;
     const values = this.#values;
-    if ((fields & CORE) !== CORE) return this.#fill({}, slots, 0);
+    if ((fields & CORE) !== CORE) return this.#copySlots({}, slots, 0);
     const process = values[PROCESS];
     const type = values[TYPE];
     const f = values[F];
@@ -170,14 +170,16 @@ export class EntryScanner {
     if ((fields & (1 << KEY)) !== 0) entry.key = values[KEY];
     if ((fields & (1 << ERROR)) !== 0) entry.error = values[ERROR];
     if ((fields & (1 << NODE)) !== 0) entry.node = values[NODE];
-    return (fields & OTHER) === 0 ? entry : this.#fill(entry, slots, FIELDS.length);
+    return (fields & OTHER) === 0 ? entry : this.#copySlots(entry, slots, FIELDS.length);
   }
 
-  #fill(entry: Record<string, Json>, slots: readonly number[], firstSlot: number): JsonObject {
+  #copySlots(entry: Record<string, Json>, slots: readonly number[], firstSlot: number): JsonObject {
     for (const slot of slots) if (slot >= firstSlot) entry[this.#names[slot]] = this.#values[slot];
     return entry;
   }
 }
+
+const isUint31 = (number: number): boolean => (number & 0x7fffffff) === number;
 
 function createJoint(text: Buffer, slot: number, slots: readonly number[]): Joint {
   const group = (_: unknown, at: number): number => text.readInt32LE(Math.min(4 * at, text.length - 4));

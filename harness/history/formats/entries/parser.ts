@@ -58,7 +58,8 @@ export class EntriesParser implements HistoryParser {
     if (held.length < this.#nextAttemptBytes && !torn) return;
     // Behind a missing bracket, the rest of a file is one entry. Counting brackets is much cheaper than reading it.
     const isHuge = this.#next === 'entries' && this.#nextAttemptBytes > HUGE_BYTES;
-    if (!isHuge || endOf(held.bytes.toString('latin1'), 0) !== 'open') this.#read();
+    const isStillOpen = isHuge && endOf(held.bytes.toString('latin1'), 0) === 'open';
+    if (!isStillOpen) this.#read();
     if (held.length > LENGTH_MAX.bytes) {
       const remedy =
         'look for a missing bracket or quote; a list of operations in a map needs the name "history"';
@@ -74,12 +75,13 @@ export class EntriesParser implements HistoryParser {
   end(): void {
     const unfinished = this.#read();
     if (unfinished !== undefined) {
-      const isLastLine =
+      const isTornLastLine =
         this.#torn && this.#closingBracket === undefined && !this.#held.bytes.includes(LINE_END);
-      if (!isLastLine) throw unfinished;
+      if (!isTornLastLine) throw unfinished;
       this.#sink.noteTorn(this.#line);
     }
     if (this.#closingBracket === undefined) return;
+    // Only a bare list of JSON may stay open, as it does when its writer is killed.
     if (this.#Reader.notation === 'edn' || this.#wrapper !== undefined) {
       throw this.#sink.source.malformed(
         this.#openLine,
@@ -166,6 +168,7 @@ export class EntriesParser implements HistoryParser {
     this.#next = 'entries';
     this.#openLine = this.#line;
     this.#closingBracket = close === '}' ? this.#wrapper?.close : close;
+    // Without a list, the bracket belongs to the first entry.
     if (this.#closingBracket === undefined) reader.position = start;
     if (this.#wrapper === undefined) return;
     this.#sink.note(`operations were read from the field "${this.#wrapper.name}"; no other field was used`);

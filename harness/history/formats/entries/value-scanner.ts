@@ -31,6 +31,7 @@ const DIGITS_MAX = 15;
 /** Integers with this many digits are small for V8, which stores them unboxed. */
 const SMALL_DIGITS = 9;
 const NUMBER = /^(?!-0$)-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+/** A control character or a backslash. */
 const NOT_PLAIN = /[^ -[\]-\uffff]/;
 
 /** Classes of bytes, as bits. */
@@ -53,6 +54,7 @@ for (const [characters, classes] of [
 
 /** Short strings by hash. Functions, nodes and keys occur again and again. */
 const CACHE_BITS = 12;
+const HASH_MULTIPLIER = 0x61c88647;
 const CACHE = new Array<string>(1 << CACHE_BITS).fill('');
 /** The last eight bytes of each cached string, as two numbers. They identify a shorter string without a second pass. */
 const ENDINGS = new Int32Array(2 << CACHE_BITS);
@@ -82,7 +84,7 @@ export class ValueScanner {
   /**
    * Reads the value at the position, and stops behind it.
    *
-   * @param held number of items that the lists around it have so far
+   * @param itemsInUse how many places in `#items` the enclosing lists occupy
    */
   value(depth: number, itemsInUse: number): Json | undefined {
     const code = this.bytes[this.position];
@@ -101,7 +103,7 @@ export class ValueScanner {
     this.#skip(EDN_BLANK);
   }
 
-  /** Returns the first byte that is not of this class, or 0 at the end. */
+  /** Returns the first byte that is not of this class, or 0 at the end. No blank has a code above the comma's. */
   #skip(blank: number): number {
     const { bytes } = this;
     for (; this.position < bytes.length; this.position++) {
@@ -255,7 +257,7 @@ export class ValueScanner {
       low = (low << 8) | code;
     }
     this.position = end;
-    const slot = Math.imul(low ^ Math.imul(high, 31), 0x61c88647) >>> (32 - CACHE_BITS);
+    const slot = Math.imul(low ^ Math.imul(high, 31), HASH_MULTIPLIER) >>> (32 - CACHE_BITS);
     if (end - start < 8 && ENDINGS[2 * slot] === high && ENDINGS[2 * slot + 1] === low) return CACHE[slot];
     ENDINGS[2 * slot] = high;
     ENDINGS[2 * slot + 1] = low;

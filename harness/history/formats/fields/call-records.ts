@@ -31,8 +31,9 @@ interface Client {
   readonly process: number;
   /** Its processes that have no open call. */
   readonly idle: number[];
-  /** The call that it began last, or NONE. */
-  latest: number;
+  /** Its latest call in each of the two passes over the calls, or NONE. */
+  lastChecked: number;
+  lastInvoked: number;
 }
 
 const NONE = -1;
@@ -76,7 +77,7 @@ export class CallRecords {
   readonly #resultOrError = new Column<Json | undefined>();
   readonly #node: (string | undefined)[] = [];
   /** The process of each open call; NONE for all other calls. */
-  #open = new Int32Array(0);
+  #openProcess = new Int32Array(0);
   /** Whether each client makes one call at a time. Porcupine ignores clients, so its users may give all the same id. */
   #areSerial = true;
   #batch: Draft[] = [];
@@ -132,19 +133,16 @@ export class CallRecords {
     const byEnd = sortedPlaces(end);
     const byStart = sortedPlaces(start, byEnd);
     this.#settleTimes(start[byStart[0]], start[byStart[count - 1]]);
-    this.#findOverlap(byStart);
-    const unknown = this.#unknownCount;
-    if (unknown > 0) {
-      this.#context.note(
-        `${plural(unknown, 'call')} without a known outcome may or may not have taken effect`,
-      );
-    }
-    this.#open = new Int32Array(count).fill(NONE);
+    this.#checkClientsAreSerial(byStart);
+    const unknown = plural(this.#unknownCount, 'call');
+    if (this.#unknownCount > 0)
+      this.#context.note(`${unknown} without a known outcome may or may not have taken effect`);
+    this.#openProcess = new Int32Array(count).fill(NONE);
     for (let started = 0, ended = 0; ended < count;) {
       const time = Math.min(started < count ? start[byStart[started]] : Infinity, end[byEnd[ended]]);
+      // Calls that never returned are completed last, at the latest finite time.
       if (time !== Infinity) this.#now = this.#times.convert(time) ?? this.#now;
-      for (; started < count && start[byStart[started]] === time; started++)
-        this.#invokeAfterPrevious(byStart[started]);
+      for (; started < count && start[byStart[started]] === time; started++) this.#invoke(byStart[started]);
       for (; ended < count && end[byEnd[ended]] === time; ended++) this.#complete(byEnd[ended]);
       if (this.#batch.length < BATCH_LENGTH && ended < count) continue;
       yield this.#batch;
@@ -155,12 +153,14 @@ export class CallRecords {
   #getOrAddClient(name: Json | undefined, line: number): Client {
     const { layout, needsClients } = this.#context;
     const isNamed = typeof name === 'string' ? name !== '' : Number.isInteger(name);
-    if (!isNamed && (name !== undefined || (needsClients && layout.paths.process !== undefined))) {
+    const mustBeNamed = name !== undefined || (needsClients && layout.paths.process !== undefined);
+    if (mustBeNamed && !isNamed) {
       throw this.#malformed(line, 'process', "a client's number or name", name);
     }
     if (!isNamed && !needsClients) this.#areSerial = false;
     const process = this.numbers.of(isNamed ? (name as number | string) : 0);
-    return getOrInsert(this.#clients, process, () => ({ process, idle: [process], latest: NONE }));
+    const create = (): Client => ({ process, idle: [process], lastChecked: NONE, lastInvoked: NONE });
+    return getOrInsert(this.#clients, process, create);
   }
 
   #settleTimes(first: number, last: number): void {
@@ -181,53 +181,49 @@ export class CallRecords {
     if (sentence !== undefined) note(sentence);
   }
 
-  /** Looks for a client that starts a call before its previous, successful call has returned. */
-  #findOverlap(byStart: readonly number[]): void {
+  /** Clears `#areSerial`, or throws if order matters, when a client starts a call during its own successful one. */
+  #checkClientsAreSerial(byStart: readonly number[]): void {
     const { source, needsClients, note } = this.#context;
-    for (let place = 0; place < byStart.length && this.#areSerial; place++) {
-      const call = byStart[place];
-      const { latest, process } = this.#client.at(call);
-      this.#client.at(call).latest = call;
-      if (latest === NONE || this.#type.at(latest) !== 'ok' || this.#end[latest] <= this.#start[call])
-        continue;
-      const name = this.numbers.nameOf(process);
-      const overlap = `client ${name} starts a call before its call on line ${this.#line.at(latest)} has returned`;
+    if (!this.#areSerial) return;
+    for (const call of byStart) {
+      const client = this.#client.at(call);
+      const previous = client.lastChecked;
+      client.lastChecked = call;
+      if (previous === NONE || this.#type.at(previous) !== 'ok') continue;
+      if (this.#end[previous] <= this.#start[call]) continue;
+      const name = this.numbers.nameOf(client.process);
+      const overlap = `client ${name} starts a call before its call on line ${this.#line.at(previous)} has returned`;
       if (needsClients) {
         const remedy = 'use --field process=<name> to select the field that identifies the client';
         throw source.malformed(this.#line.at(call), `${overlap}, so its calls have no order; ${remedy}`);
       }
       note(`${overlap}: only the times were used to order calls`);
       this.#areSerial = false;
+      return;
     }
-    for (const client of this.#clients.values()) client.latest = NONE;
   }
 
   /** Invokes a call. A serial client's previous call is completed first, even if it has no end time. */
-  #invokeAfterPrevious(call: number): void {
-    const { latest } = this.#client.at(call);
-    if (this.#areSerial && latest !== NONE) this.#complete(latest);
-    this.#invoke(call);
-  }
-
   #invoke(call: number): void {
     const client = this.#client.at(call);
-    client.latest = call;
-    this.#open[call] = client.idle.pop() ?? this.numbers.another(client.process);
+    if (this.#areSerial && client.lastInvoked !== NONE) this.#complete(client.lastInvoked);
+    client.lastInvoked = call;
+    this.#openProcess[call] = client.idle.pop() ?? this.numbers.another(client.process);
     this.#emit(call, 'invoke', this.#argument.at(call));
   }
 
   #complete(call: number): void {
-    if (this.#open[call] === NONE) return;
+    if (this.#openProcess[call] === NONE) return;
     const type = this.#type.at(call);
     const resultOrError = this.#resultOrError.at(call);
     const entry = this.#emit(call, type, type === 'ok' ? (resultOrError ?? null) : this.#argument.at(call));
     if (type !== 'ok' && resultOrError !== undefined) entry.error = resultOrError;
-    this.#client.at(call).idle.push(this.#open[call]);
-    this.#open[call] = NONE;
+    this.#client.at(call).idle.push(this.#openProcess[call]);
+    this.#openProcess[call] = NONE;
   }
 
   #emit(call: number, type: OperationType, value: Json): Draft {
-    const process = this.#open[call];
+    const process = this.#openProcess[call];
     const entry: Draft = { index: this.#index++, time: this.#now, process, type, f: this.#f.at(call), value };
     const key = this.#key.at(call);
     const node = this.#node.at(call);

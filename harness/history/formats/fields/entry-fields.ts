@@ -37,8 +37,8 @@ export class EntryFields {
   readonly #context: HistoryContext;
   readonly #times: Times;
   #processless = false;
-  /** Whether the first entry has no time, so that positions serve as times. */
-  #timeless = false;
+  /** Set if the first entry has no time. */
+  #usesPositionsAsTimes = false;
   /** Whether any read succeeded with a value, and whether any succeeded without one. */
   #hasReadWithValue = false;
   #hasReadWithoutValue = false;
@@ -52,7 +52,7 @@ export class EntryFields {
   }
 
   get areTimed(): boolean {
-    return !this.#timeless;
+    return !this.#usesPositionsAsTimes;
   }
 
   get areProcessless(): boolean {
@@ -84,7 +84,7 @@ export class EntryFields {
    * `name` is the name of their field in the file. Returns whether this call converted them.
    */
   settleTimes(operations: readonly Draft[], name: string): boolean {
-    if (this.#isOwnFormat || this.#timeless || this.#times.isSettled) return false;
+    if (this.#isOwnFormat || this.#usesPositionsAsTimes || this.#times.isSettled) return false;
     const count = operations.length;
     const first = operations[0].time;
     const last = operations[count - 1].time;
@@ -95,15 +95,11 @@ export class EntryFields {
   }
 
   #readTime({ time }: Entry, line: number, latest: Operation | undefined): number {
-    if (this.#timeless) return latest === undefined ? 0 : latest.index + 1;
+    if (this.#usesPositionsAsTimes) return latest === undefined ? 0 : latest.index + 1;
     if (this.#isOwnFormat) {
       if (Number.isSafeInteger(time)) return time as number;
-      throw this.#malformed(
-        line,
-        'time',
-        'an integer number of nanoseconds since the start of the test',
-        time,
-      );
+      const expected = 'an integer number of nanoseconds since the start of the test';
+      throw this.#malformed(line, 'time', expected, time);
     }
     if (time !== undefined && time !== null) {
       const read = this.#times.read(time);
@@ -114,7 +110,7 @@ export class EntryFields {
       this.#context.note('some entries have no time: they were given the time of the entry before');
       return latest.time;
     }
-    this.#timeless = true;
+    this.#usesPositionsAsTimes = true;
     // Missing times are expected in a format that has none.
     if (!this.#context.timeless) {
       this.#context.hint('not every entry has a time: positions in the file were used instead');
@@ -154,20 +150,16 @@ export class EntryFields {
 
   #readFunction({ f, value }: Entry, operation: Draft, line: number): string {
     if (typeof f === 'string' && f !== '') return this.#isOwnFormat || !f.startsWith(':') ? f : f.slice(1);
-    const invocation = f === undefined && !this.#isOwnFormat ? this.#invocationOf(operation) : undefined;
+    if (f !== undefined || this.#isOwnFormat) throw this.#malformed(line, 'f', "the function's name", f);
+    const invocation = this.#invocationOf(operation);
     if (invocation !== undefined) return invocation.f;
-    if (f === undefined && !this.#isOwnFormat && isTransaction(value)) {
+    if (isTransaction(value)) {
       this.#context.note(
         'entries without a function were read as txn, because their values are lists of micro-operations',
       );
       return 'txn';
     }
-    throw this.#malformed(
-      line,
-      'f',
-      f === undefined && !this.#isOwnFormat ? EXPECTED_FUNCTION : "the function's name",
-      f,
-    );
+    throw this.#malformed(line, 'f', EXPECTED_FUNCTION, f);
   }
 
   /** Sets value and key: as given, split from a tuple, or copied from the invocation. */

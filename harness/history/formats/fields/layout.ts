@@ -27,18 +27,10 @@ interface Level {
 
 const IN_INPUT: readonly Place[] = ['f', 'key', 'argument', 'expected', 'next'];
 const IN_OUTPUT: readonly Place[] = ['result', 'outcome', 'unknown', 'found', 'matched', 'error'];
-const JEPSEN_FIELDS: readonly Field[] = [
-  'index',
-  'time',
-  'process',
-  'type',
-  'f',
-  'key',
-  'value',
-  'error',
-  'node',
-];
+const JEPSEN_FIELDS = ['index', 'time', 'process', 'type', 'f', 'key', 'value', 'error', 'node'] as const;
+/** A name's *rank* is its position among the usual names of a field (vocabulary.ts). The lowest rank wins. */
 const LAST_RANK = 9;
+const UNBEATABLE_RANK = -1;
 /** The most names that a message lists. */
 const NAMED_MAX = 8;
 /** A map with more unknown names than this is a value, such as balances by account. */
@@ -81,7 +73,7 @@ export class Layout {
   keepOwnNames(): void {
     for (const field of JEPSEN_FIELDS) {
       this.paths[field] = [field];
-      this.#ranks.set(field, -1);
+      this.#ranks.set(field, UNBEATABLE_RANK);
       this.#entry.seen.set(field, true);
     }
   }
@@ -153,6 +145,7 @@ export class Layout {
         if (this.#tryAssign(place, [...above, name], rank)) unassigned.delete(name);
     }
     for (const name of unassigned.keys()) {
+      // The user has named this field, a field inside it, or its container.
       const isGiven = given.some(
         (path) => `${path}.`.startsWith(`${dottedPath(name)}.`) || path === above[0],
       );

@@ -27,10 +27,7 @@ interface Client {
   listedAs: number;
   /** Its other processes that have no open operation. */
   readonly idle: number[];
-  /**
-   * The first index of the latest tie in which it had a success. Its later entries in that tie must follow that
-   * success.
-   */
+  /** The first index of the latest tie in which it had a success, which its later entries there must follow. */
   blockedTieStart: number;
   lastInvokeIndex: number;
   lastOkIndex: number;
@@ -52,10 +49,10 @@ export class Ties {
   readonly unordered = new Set<number>();
   readonly #context: Context;
   readonly #clients = new Map<number, Client>();
-  /** The entries of the current tie, with their clients and ranks. New lists for each tie would cost much time. */
+  /** The entries of the current tie, with their clients and sections. New lists for each tie would cost much time. */
   readonly #tied: Draft[] = [];
   readonly #owners: (Client | undefined)[] = [];
-  readonly #ranks: number[] = [];
+  readonly #sections: number[] = [];
 
   constructor(context: Context) {
     this.#context = context;
@@ -71,56 +68,52 @@ export class Ties {
   }
 
   #order(entries: Draft[], from: number, to: number): void {
-    const { needsClients, keptProcess = NONE } = this.#context;
+    const { needsClients, keptProcess } = this.#context;
     const tieStart = entries[from].index;
     const count = to - from;
     const tied = this.#tied;
     const owners = this.#owners;
-    const ranks = this.#ranks;
-    /** The client that keeps its order, of those that go on after a success. */
+    const sections = this.#sections;
+    // Of the clients that invoke again after a success in this tie, choose the one that keeps its order.
     let keptClient: Client | undefined;
     let hasSeveralContinuing = false;
     for (let at = 0; at < count; at++) {
       tied[at] = entries[from + at];
       const client = (owners[at] = this.#trackClient(tied[at]));
-      if (client === undefined || client === keptClient || client.okBeforeInvokeIndex < tieStart) continue;
+      if (client === undefined || client === keptClient || !continuesIn(tieStart, client)) continue;
       hasSeveralContinuing = keptClient !== undefined;
       if (keptClient === undefined || client.process === keptProcess) keptClient = client;
     }
     for (let at = 0; at < count; at++) {
       const client = owners[at];
-      ranks[at] =
-        client === undefined
-          ? EARLY
-          : this.#rank(
-              tied[at],
-              client,
-              tieStart,
-              needsClients || keptProcess === 'all' || client === keptClient,
-            );
+      const keepsOrder = needsClients || keptProcess === 'all' || client === keptClient;
+      sections[at] = client === undefined ? EARLY : this.#place(tied[at], client, tieStart, keepsOrder);
     }
-    for (let rank = EARLY, next = 0; rank <= LATE; rank++) {
-      const first = tieStart + next;
+    // Write the entries back section by section, in their old order within each.
+    const marksInvocations = needsClients && hasSeveralContinuing;
+    for (let section = EARLY, next = 0; section <= LATE; section++) {
+      const sectionStart = tieStart + next;
       for (let at = 0; at < count; at++) {
-        if (ranks[at] !== rank) continue;
+        if (sections[at] !== section) continue;
         const entry = tied[at];
         const client = owners[at];
         entry.index = tieStart + next;
         entries[from + next++] = entry;
-        if (rank === MIDDLE && needsClients && hasSeveralContinuing && entry.type === 'invoke')
-          entry.tiedFrom = first;
-        if (rank === LATE && entry.process !== client?.listedAs) client?.idle.push(entry.process as number);
+        if (section === MIDDLE && marksInvocations && entry.type === 'invoke') entry.tiedFrom = sectionStart;
+        // The client has moved on to another process, so this completion frees the old one.
+        if (section === LATE && entry.process !== client?.listedAs)
+          client?.idle.push(entry.process as number);
       }
     }
   }
 
-  /** Says where the entry belongs in the tie that begins at index `tieStart`, and gives it its process. */
-  #rank(entry: Draft, client: Client, tieStart: number, keepsOrder: boolean): number {
+  /** Gives the entry its process, and returns its section in the tie that begins at index `tieStart`. */
+  #place(entry: Draft, client: Client, tieStart: number, keepsOrder: boolean): number {
     entry.process = client.listedAs;
     if (entry.index > client.lastInvokeIndex) return LATE;
     if (entry.type === 'invoke') {
       if (client.listedAs !== client.process) entry.ownProcess = client.process;
-    } else if (!keepsOrder && client.okBeforeInvokeIndex >= tieStart) {
+    } else if (!keepsOrder && continuesIn(tieStart, client)) {
       this.unordered.add(client.process);
       client.listedAs = client.idle.pop() ?? this.#context.numbers.another(client.process);
       return LATE;
@@ -148,4 +141,9 @@ export class Ties {
     }
     return client;
   }
+}
+
+/** Whether the client's latest invocation follows a success of its own in the tie that begins at this index. */
+function continuesIn(tieStart: number, client: Client): boolean {
+  return client.okBeforeInvokeIndex >= tieStart;
 }

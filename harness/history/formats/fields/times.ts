@@ -3,8 +3,9 @@
  * count from 1970 in any unit. Nanoseconds since 1970 are too large for an exact number, so they are counted from the
  * first entry. So are seconds since 1970, which leaves room for nine decimals.
  *
- * A single plain number does not show its unit. Python, for example, writes 0.5 seconds and then 1.0, which JSON
- * reads as the integer 1. So the unit is found from the first entries together.
+ * A *plain* time is a number that a double holds. A *big* time is a date or a longer integer, read as a bigint.
+ * A single plain time does not show its unit: Python writes 0.5 seconds and then 1.0, which JSON reads as the integer
+ * 1. So callers `read` the first times, `settle` the unit from them together, and then `convert` them.
  */
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../../base/time.ts';
 import type { Json } from '../../../base/json.ts';
@@ -12,7 +13,7 @@ import { parseDate } from './dates.ts';
 
 const NUMBER = /^[+-]?\d+(?:\.\d+)?(?:e-\d+)?$/;
 /** An integer that is too large for an exact number, such as nanoseconds since 1970. */
-const LONG = /^[+-]?[1-9]\d{16,22}$/;
+const LONG_INTEGER = /^[+-]?[1-9]\d{16,22}$/;
 
 const EXPECTED_TIME =
   'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit ' +
@@ -40,28 +41,23 @@ const UNITS: readonly Unit[] = [
 ];
 /** The years 2001 and 2096 in nanoseconds since 1970. A time between them is taken to be a wall-clock time. */
 const EPOCH = { from: 1e18, to: 4e18 };
-/**
- * Whole numbers are taken as nanoseconds since the start of the test if they are on average at least GAP_MIN apart, and
- * the first is below START_MAX.
- */
-const GAP_MIN = 10_000;
-const START_MAX = 1e15;
+/** Whole numbers with at least this mean gap, which start below this limit, are nanoseconds since the test began. */
+const MEAN_GAP_NS_MIN = 10_000;
+const START_NS_MAX = 1e15;
 /** Below this, a number is exact to nine decimals. */
 const EXACT_MAX = 2 ** 22;
 
 export class Times {
-  /** The first of the times that are too large for an exact number. */
   #firstBigTime: bigint | undefined;
   /** Whether times are plain numbers; undefined before the first one. One history cannot mix both kinds. */
   #arePlain: boolean | undefined;
-  /** The whole number from which plain numbers are counted until they are converted. */
+  /** A whole number near the first plain time. It is subtracted from each, so that fractions keep their digits. */
   #base: number | undefined;
-  /** The zone of the first date. */
-  #zone: string | undefined;
+  #firstZone: string | undefined;
   #hasFractions = false;
   #settled = false;
   #isUnitNamed = false;
-  /** The plain number at which time begins, and the nanoseconds in one unit. */
+  /** The unconverted result of `read` that becomes time 0. */
   #origin = 0;
   #nanosPerUnit = 1;
 
@@ -79,40 +75,35 @@ export class Times {
    * whole nanoseconds.
    */
   read(time: Json): number | undefined {
-    const read =
-      typeof time === 'string' && LONG.test(time)
-        ? BigInt(time)
-        : (this.#readPlainNumber(time) ?? this.#exactNanos(time));
-    if (read === undefined) return undefined;
-    const isPlain = typeof read === 'number';
+    const isLong = typeof time === 'string' && LONG_INTEGER.test(time);
+    const parsed = isLong ? BigInt(time) : (this.#readPlainNumber(time) ?? this.#exactNanos(time));
+    if (parsed === undefined) return undefined;
+    const isPlain = typeof parsed === 'number';
     this.#arePlain ??= isPlain;
     if (this.#arePlain !== isPlain) return undefined;
-    if (isPlain && this.#settled) return this.convert(read);
     if (isPlain) {
-      this.#hasFractions ||= !Number.isInteger(read);
-      return read;
+      if (this.#settled) return this.convert(parsed);
+      this.#hasFractions ||= !Number.isInteger(parsed);
+      return parsed;
     }
-    this.#firstBigTime ??= read;
-    const since = Number(read - this.#firstBigTime) - this.#origin;
+    this.#firstBigTime ??= parsed;
+    const since = Number(parsed - this.#firstBigTime) - this.#origin;
     return Number.isSafeInteger(since) ? since : undefined;
   }
 
   /** What an error says was expected in place of a time that `read` refused. */
   describeExpected(time: Json = null): string {
-    const nanos =
-      this.#firstBigTime === undefined || this.#readPlainNumber(time) !== undefined
-        ? undefined
-        : this.#exactNanos(time);
-    const isFar =
-      nanos !== undefined ||
-      (this.#firstBigTime !== undefined && typeof time === 'string' && LONG.test(time));
-    return isFar ? 'a time that is not more than 104 days after or before the first' : EXPECTED_TIME;
+    if (this.#firstBigTime === undefined) return EXPECTED_TIME;
+    const isBig = this.#readPlainNumber(time) === undefined && this.#exactNanos(time) !== undefined;
+    // A valid big time is refused only if it is 2^53 nanoseconds or more from the first.
+    return isBig ? 'a time that is not more than 104 days after or before the first' : EXPECTED_TIME;
   }
 
   /** The distance of a plain number from the base. Undefined if that would lose a digit. */
   #readPlainNumber(time: Json): number | undefined {
     const number = typeof time === 'string' && NUMBER.test(time) ? Number(time) : time;
     if (typeof number !== 'number' || !(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) return undefined;
+    // A clock that starts well below the limit needs no base, and has room to run.
     const base = (this.#base ??= Math.abs(number) < EXACT_MAX / 4 ? 0 : Math.trunc(number));
     if (Number.isInteger(time) || (base === 0 && Math.abs(number) < EXACT_MAX)) return number - base;
     // A double is too coarse for a large time with a fraction, so the base is subtracted before the fraction is added.
@@ -131,8 +122,8 @@ export class Times {
     if (typeof text !== 'string') return undefined;
     if (/^[+-]?\d{1,23}$/.test(text)) return BigInt(text);
     const date = parseDate(text);
-    this.#zone ??= date?.zone;
-    return date?.zone === this.#zone ? date?.nanos : undefined;
+    this.#firstZone ??= date?.zone;
+    return date?.zone === this.#firstZone ? date?.nanos : undefined;
   }
 
   /** False if plain numbers were taken for nanoseconds because nothing said otherwise. */
@@ -154,18 +145,23 @@ export class Times {
     this.#origin = this.#firstBigTime === undefined ? 0 - base : sample.first;
     if (this.#firstBigTime !== undefined || (sample.unit === NANOSECONDS && !this.#hasFractions))
       return undefined;
-    const epoch = UNITS.find((unit) => isEpoch(first, unit));
-    const isNanos = first < START_MAX && Math.abs(sample.last - sample.first) >= GAP_MIN * sample.count;
-    const unitOfIntegers = isNanos ? undefined : epoch;
-    const unit = sample.unit ?? (this.#hasFractions ? (epoch ?? SECONDS) : unitOfIntegers);
+    const epochUnit = UNITS.find((unit) => isEpoch(first, unit));
+    const unit = sample.unit ?? this.#guessUnit(sample, first, epochUnit);
     if (unit === undefined) {
-      return (
-        epoch && `times were read as nanoseconds since the start of the test, not as ${epoch.name} since 1970`
-      );
+      if (epochUnit === undefined) return undefined;
+      return `times were read as nanoseconds since the start of the test, not as ${epochUnit.name} since 1970`;
     }
     this.#nanosPerUnit = unit.nanos;
-    if (Math.abs(first) * unit.nanos >= START_MAX) this.#origin = sample.first;
-    return `times were read as ${unit.name}${unit === epoch ? ' since 1970, and counted from the first entry' : ''}`;
+    if (Math.abs(first) * unit.nanos >= START_NS_MAX) this.#origin = sample.first;
+    const since = unit === epochUnit ? ' since 1970, and counted from the first entry' : '';
+    return `times were read as ${unit.name}${since}`;
+  }
+
+  /** Undefined for nanoseconds since the start of the test. In `epochUnit`, `start` is a plausible wall-clock time. */
+  #guessUnit({ first, last, count }: Sample, start: number, epochUnit: Unit | undefined): Unit | undefined {
+    if (this.#hasFractions) return epochUnit ?? SECONDS;
+    const areNanos = start < START_NS_MAX && Math.abs(last - first) >= MEAN_GAP_NS_MIN * count;
+    return areNanos ? undefined : epochUnit;
   }
 
   /** Converts a time that was read before `settle`. Undefined if it does not fit the unit. */
@@ -192,6 +188,7 @@ function printedFraction(number: number): number {
 export function unitNamed(name: string): Unit | undefined {
   const words = name.replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
   const found = /[\s_(-](?:(s|secs?|seconds)|(ms|millis?)|(us|micros?)|(ns|nanos?))\)?$/.exec(words);
+  // The groups of the pattern are in the order of these units.
   return [...UNITS, NANOSECONDS].find((_, place) => found?.[place + 1] !== undefined);
 }
 

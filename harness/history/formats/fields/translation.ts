@@ -45,7 +45,10 @@ interface FunctionInfo {
   readonly isConditional: boolean;
 }
 
+/** `absent`: the call found no such key. */
 type Outcome = Exclude<OperationType, 'invoke'> | 'absent';
+/** Undefined if the entry lacks the field. */
+type FieldValue = Json | undefined;
 
 const TIMEOUT_ERROR = /timed?[ _-]?out|deadline/i;
 /** Updates that may return the value which they replaced. */
@@ -58,7 +61,7 @@ export class Translation {
   areCalls = false;
   /** If the first entry has Jepsen's own fields, most entries need no translation. */
   #hasJepsenFields = false;
-  #isBegun = false;
+  #isBeforeFirstEntry = true;
   readonly #source: SourceName;
   readonly #unusedFields: UnusedFields;
   readonly #userFields: FieldNames;
@@ -84,11 +87,11 @@ export class Translation {
 
   /** Whether the entries are events with Jepsen's names, so that Jepsen's conventions may hold. */
   get areJepsens(): boolean {
-    const isOwn = (field: Field): boolean => plainName(this.layout.nameOf(field)) === field;
-    return !this.areCalls && isOwn('process') && isOwn('type') && isOwn('f');
+    const isStandard = (field: Field): boolean => plainName(this.layout.nameOf(field)) === field;
+    return !this.areCalls && isStandard('process') && isStandard('type') && isStandard('f');
   }
 
-  /** The names that stand for no field, if they may matter. */
+  /** The unrecognized field names. Jepsen's tests add fields of any kind, so those do not count. */
   get unused(): readonly string[] {
     return this.#hasJepsenFields ? [] : this.layout.unused;
   }
@@ -99,10 +102,11 @@ export class Translation {
    */
   isRemark(entry: JsonObject): boolean {
     if (this.areCalls) return false;
-    if (this.#isBegun) {
+    if (!this.#isBeforeFirstEntry) {
       const { process, type } = this.layout.paths;
       return process !== undefined && at(entry, process) === undefined && at(entry, type) === 'info';
     }
+    // The layout is still empty, and a remark must not shape it, so the fields are looked up by name.
     const names = Object.keys(entry).filter((name) => (entry as Entry)[name] !== undefined);
     const find = (field: Field): string | undefined =>
       names.find(
@@ -114,27 +118,25 @@ export class Translation {
     return !isOperation && entry[find('type') ?? ''] === 'info';
   }
 
-  /** Looks at the next entry. Returns whether it needs `event` or `call`. */
-  see(entry: JsonObject, line: number): boolean {
-    if (!this.#isBegun) this.#begin(entry, line);
+  /** Adds the entry's field names to the layout, and says how to read it. A `standard` entry needs no translation. */
+  classify(entry: JsonObject, line: number): 'standard' | 'event' | 'call' {
+    if (this.#isBeforeFirstEntry) this.#inspectFirstEntry(entry, line);
     const { type, value, process } = entry as Entry;
     const lacksNothing = value !== undefined || process === 'nemesis' || type === 'fail' || type === 'info';
-    if (this.#hasJepsenFields && isType(type) && lacksNothing) return false;
+    if (this.#hasJepsenFields && isType(type) && lacksNothing) return 'standard';
     this.layout.see(entry, line);
-    return true;
+    return this.areCalls ? 'call' : 'event';
   }
 
-  #begin(entry: JsonObject, line: number): void {
-    this.#isBegun = true;
+  #inspectFirstEntry(entry: JsonObject, line: number): void {
+    this.#isBeforeFirstEntry = false;
     const { layout } = this;
     const { type, process } = entry as Entry;
-    const isOwn = isType(type) && process !== undefined && 'f' in entry && 'value' in entry;
+    const hasJepsenNames = isType(type) && process !== undefined && 'f' in entry && 'value' in entry;
     const has = (field: Field): boolean =>
       Object.keys(entry).some((name) => rankOf(field, plainName(name)) >= 0);
-    this.#hasJepsenFields =
-      Object.keys(this.#userFields).length === 0 &&
-      isOwn &&
-      (type === 'invoke' || !has('start') || !has('end'));
+    const isWholeCall = type !== 'invoke' && has('start') && has('end');
+    this.#hasJepsenFields = Object.keys(this.#userFields).length === 0 && hasJepsenNames && !isWholeCall;
     if (this.#hasJepsenFields) {
       layout.keepOwnNames();
       return;
@@ -144,22 +146,22 @@ export class Translation {
     this.areCalls = layout.paths.start !== undefined && meaningOf(at(entry, layout.paths.type)) !== 'invoke';
   }
 
-  event(entry: JsonObject, line: number): Entry {
+  readEvent(entry: JsonObject, line: number): Entry {
     const { paths } = this.layout;
     const word = at(entry, paths.type) ?? (entry as Entry).type;
     const meaning = meaningOfEventType(word);
-    const isGuess = typeof word === 'boolean' && paths.type === undefined;
-    if (meaning === undefined || isGuess) throw this.#explainMissingType(entry, word, line);
+    const isUnassignedFlag = typeof word === 'boolean' && paths.type === undefined;
+    if (meaning === undefined || isUnassignedFlag) throw this.#explainMissingType(entry, word, line);
     const process = at(entry, paths.process);
     const info =
       this.#readFunction(entry, line) ?? (meaning === 'invoke' ? undefined : this.#invoked.get(process));
     if (meaning === 'invoke') this.#invoked.set(process, info);
     const outcome = meaning === 'return' ? this.#readOutcome(entry, info, line) : meaning;
-    const type = typeOf(outcome, info);
+    const type = toOperationType(outcome, info);
     let value = at(entry, paths.value);
     if (type === 'invoke') value = this.#readArgument(entry, info, value);
     else if (type === 'ok') value = outcome === 'absent' ? null : this.#readResult(entry, info, value, line);
-    if (type === 'invoke') this.#seeKey(entry, value, line);
+    if (type === 'invoke') this.#watchForKeyField(entry, value, line);
     return {
       index: at(entry, paths.index),
       time: at(entry, paths.time),
@@ -173,7 +175,7 @@ export class Translation {
     };
   }
 
-  call(entry: JsonObject, line: number): CallRecord {
+  readCall(entry: JsonObject, line: number): CallRecord {
     const { paths } = this.layout;
     const info = this.#readFunction(entry, line);
     const value = at(entry, paths.value);
@@ -182,14 +184,14 @@ export class Translation {
     if (info === undefined && !hasSteps) {
       throw this.#malformed(line, 'f', EXPECTED_FUNCTION, undefined);
     }
-    this.#seeKey(entry, argument, line);
+    this.#watchForKeyField(entry, argument, line);
     const outcome = this.#readOutcome(entry, info, line);
     const result = outcome === 'ok' ? this.#readResult(entry, info, value, line) : undefined;
     return {
       process: at(entry, paths.process),
       start: at(entry, paths.start),
       end: at(entry, paths.end),
-      type: typeOf(outcome, info),
+      type: toOperationType(outcome, info),
       f: info?.f ?? 'txn',
       key: at(entry, paths.key),
       argument: hasSteps ? withoutAnswers(argument) : argument,
@@ -199,17 +201,12 @@ export class Translation {
     };
   }
 
-  /** Throws a UsageError if a field is missing from all entries. */
+  /** Throws a UsageError if no entry had a field that the user named, or if the results of reads were not found. */
   end(): void {
     this.layout.requireGiven();
     const isNamedByUser = (this.#userFields.output ?? this.#userFields.value) !== undefined;
-    if (
-      this.#firstLineWithoutResult === undefined ||
-      this.#hasResults ||
-      this.unused.length === 0 ||
-      isNamedByUser
-    )
-      return;
+    const mayHaveMissedResults = !this.#hasResults && this.unused.length > 0 && !isNamedByUser;
+    if (this.#firstLineWithoutResult === undefined || !mayHaveMissedResults) return;
     throw this.#source.malformed(
       this.#firstLineWithoutResult,
       `no read has a result, and these fields were not used: ${this.unused.join(', ')}; name the right one with ` +
@@ -217,8 +214,8 @@ export class Translation {
     );
   }
 
-  /** Throws a UsageError if an unused field may be the outcome or the key. Jepsen's tests add fields of any kind. */
-  requireNoDoubt(hasTuples: boolean): void {
+  /** Throws a UsageError if an unused field may be the outcome or the key. */
+  checkUnusedFields(hasTuples: boolean): void {
     const lacksKey =
       (this.#userFields.key ?? this.layout.paths.key) === undefined && !hasTuples && !this.areJepsens;
     const doubt =
@@ -241,7 +238,7 @@ export class Translation {
     );
   }
 
-  #seeKey(entry: JsonObject, argument: Json | undefined, line: number): void {
+  #watchForKeyField(entry: JsonObject, argument: FieldValue, line: number): void {
     if (this.layout.paths.key === undefined && !isTransaction(argument))
       this.#unusedFields.seeKeyless(entry, line);
   }
@@ -255,11 +252,11 @@ export class Translation {
     }
     const name = String(given).replace(/^:/, '');
     const lower = name.toLowerCase();
-    const isUsual = (ASKING.has(lower) || WRITING.has(lower)) && !this.areJepsens;
-    const f = isUsual && this.#rename?.has(name) !== true ? lower : name;
+    const isWellKnown = (ASKING.has(lower) || WRITING.has(lower)) && !this.areJepsens;
+    const f = isWellKnown && this.#rename?.has(name) !== true ? lower : name;
     const checkedAs = this.#rename?.get(f) ?? f;
     const updates = isUpdate(checkedAs);
-    // Go writes a false flag for the plain writes beside a cas too.
+    // Go writes `matched: false` for plain writes too, so the flag is ignored for those.
     const isConditional =
       checkedAs === 'cas' || (updates && Boolean(this.#userFields.matched) && !REPLACING.includes(checkedAs));
     const info = { f, checkedAs, isRead: ASKING.has(checkedAs), updates, isConditional };
@@ -267,11 +264,7 @@ export class Translation {
     return info;
   }
 
-  #readArgument(
-    entry: JsonObject,
-    info: FunctionInfo | undefined,
-    value: Json | undefined,
-  ): Json | undefined {
+  #readArgument(entry: JsonObject, info: FunctionInfo | undefined, value: FieldValue): FieldValue {
     const { paths } = this.layout;
     const input = this.#unwrap(entry, 'input', paths.argument) ?? value;
     if (info?.isRead === true) return isEmpty(input) ? null : input;
@@ -284,30 +277,31 @@ export class Translation {
   #readResult(
     entry: JsonObject,
     info: FunctionInfo | undefined,
-    value: Json | undefined,
+    value: FieldValue,
     line: number,
-  ): Json | undefined {
-    const { paths } = this.layout;
-    const output = this.#unwrap(entry, 'output', paths.result);
-    const isGuessed = output !== undefined && this.#userFields.output === undefined;
-    if (info?.isRead !== true) {
-      if (info?.isConditional === true) {
-        if (this.#isFlagFalse(entry, 'matched', line)) return false;
-        this.#noteMatch(info, line);
-      }
-      if (output === undefined) return value;
-      if (info === undefined) return output;
-      const result = this.#readOutputFlag(entry, info, output, line) ?? output;
-      if (isGuessed) this.#requirePlainOutput(info, result, line);
-      return result;
+  ): FieldValue {
+    const output = this.#unwrap(entry, 'output', this.layout.paths.result);
+    if (info?.isRead === true) return this.#readResultOfRead(entry, output, value, line);
+    if (info?.isConditional === true) {
+      if (this.#isFlagFalse(entry, 'matched', line)) return false;
+      this.#noteMatch(info, line);
     }
+    if (output === undefined) return value;
+    if (info === undefined) return output;
+    const result = this.#readOutputFlag(entry, info, output, line) ?? output;
+    if (this.#isOutputGuessed) this.#requirePlainOutput(info, result, line);
+    return result;
+  }
+
+  /** Null if the read found no key, and undefined if the entry has no result at all. */
+  #readResultOfRead(entry: JsonObject, output: FieldValue, value: FieldValue, line: number): FieldValue {
     // A missing flag `found` means "not found" only if the read has no value either.
     const isAbsent = isEmpty(output ?? value)
       ? this.#isFlagFalse(entry, 'found', line)
       : this.#readFlag(entry, 'found', line) === false;
     if (isAbsent) return null;
-    if (isGuessed && !isEmpty(value) && !equal(output, value ?? null))
-      throw this.#explainAmbiguousOutput(line);
+    const hasTwoResults = output !== undefined && !isEmpty(value) && !equal(output, value ?? null);
+    if (hasTwoResults && this.#isOutputGuessed) throw this.#explainAmbiguousOutput(line);
     const result = output === undefined ? value : output;
     if (result === undefined) this.#firstLineWithoutResult ??= line;
     else this.#hasResults = true;
@@ -318,11 +312,15 @@ export class Translation {
   #readOutputFlag(entry: JsonObject, info: FunctionInfo, output: Json, line: number): boolean | undefined {
     const { checkedAs } = info;
     if (checkedAs === 'contains') return readFlag(output) ?? undefined;
-    const flag = typeof output === 'string' && info.updates ? readFlag(output) : undefined;
+    if (typeof output !== 'string' || !info.updates) return undefined;
+    const flag = readFlag(output);
     if (typeof flag !== 'boolean') return undefined;
-    if (output === this.#readArgument(entry, info, at(entry, this.layout.paths.value))) return undefined;
-    if (!REPLACING.includes(checkedAs) || /^false$/i.test(output as string)) return flag;
-    if (!flag && this.#userFields.output === undefined) throw this.#explainAmbiguousOutput(line);
+    const echoesArgument = output === this.#readArgument(entry, info, at(entry, this.layout.paths.value));
+    if (echoesArgument) return undefined;
+    // A word such as "no" or "off" may be the value that a write has replaced. Only "false" is taken for a flag.
+    const mayBeOldValue = REPLACING.includes(checkedAs) && !/^false$/i.test(output);
+    if (!mayBeOldValue) return flag;
+    if (!flag && this.#isOutputGuessed) throw this.#explainAmbiguousOutput(line);
     return undefined;
   }
 
@@ -337,12 +335,8 @@ export class Translation {
     const meaning = meaningOf(output);
     if (meaning === 'fail' || meaning === 'info') throw this.#explainAmbiguousOutput(line);
     const isClear = meaning === 'ok' || typeof output === 'boolean' || typeof output === 'object';
-    if (
-      checkedAs !== 'cas' ||
-      isClear ||
-      (this.layout.paths.matched ?? this.layout.paths.outcome) !== undefined
-    )
-      return;
+    const hasStatusField = (this.layout.paths.matched ?? this.layout.paths.outcome) !== undefined;
+    if (checkedAs !== 'cas' || isClear || hasStatusField) return;
     const name = this.#outputName;
     throw this.#source.malformed(
       line,
@@ -361,17 +355,22 @@ export class Translation {
     }
   }
 
+  get #isOutputGuessed(): boolean {
+    return this.#userFields.output === undefined;
+  }
+
   get #outputName(): string {
     return this.layout.nameOf(this.layout.paths.result === undefined ? 'output' : 'result');
   }
 
   /** The value in an input or output. A map without one is the value itself, unless it only holds other fields. */
-  #unwrap(entry: JsonObject, field: 'input' | 'output', inner: Path | undefined): Json | undefined {
+  #unwrap(entry: JsonObject, field: 'input' | 'output', inner: Path | undefined): FieldValue {
     const { paths } = this.layout;
     const outer = at(entry, paths[field]);
     if (!isJsonObject(outer) || this.#userFields[field] !== undefined) return outer;
     const value = at(entry, inner);
     if (value !== undefined) return value;
+    // If other inputs or outputs wrap their value, this output has left out an empty one.
     if (field === 'output' && (inner ?? paths.argument) !== undefined) return undefined;
     for (const name in outer) if (!this.layout.isField(field, name)) return outer;
     return undefined;
@@ -404,14 +403,16 @@ export class Translation {
     const field = isNamedByUser || paths.outcome !== undefined ? 'outcome' : 'type';
     const word = at(entry, paths[field]) ?? '';
     const meaning = meaningOf(word) ?? (word !== '' && readFlag(word) === true ? 'ok' : undefined);
-    const isPlainReturn = error === undefined && !(this.areCalls && isEmpty(at(entry, paths.end)));
-    if (meaning === 'return' || (paths[field] === undefined && !isNamedByUser)) {
+    const neverReturned = this.areCalls && isEmpty(at(entry, paths.end));
+    const isPlainReturn = error === undefined && !neverReturned;
+    const hasOutcomeField = isNamedByUser || paths[field] !== undefined;
+    if (meaning === 'return' || !hasOutcomeField) {
       if (!isPlainReturn) return outcomeOfError;
       this.#firstAssumedOkLine ??= line;
       this.#unusedFields.seeAssumed(entry, line, info?.updates === true);
       return 'ok';
     }
-    // The field appears only in calls that succeeded, so the earlier ones did not.
+    // Earlier calls lacked this field and counted as successes. That was wrong if only successes have it.
     if (meaning === 'ok' && field === 'outcome' && this.#firstAssumedOkLine !== undefined) {
       throw this.#explainUnclearOutcome(field, '', this.#firstAssumedOkLine);
     }
@@ -423,6 +424,7 @@ export class Translation {
       const remedy = `replace the word in the file; --field ${field}= would also ignore its failures and timeouts`;
       throw this.#malformed(line, field, `ok, fail, unknown or not_found (${remedy})`, word);
     }
+    // The word is false or missing, which may mean a timeout, a missing key or a refusal.
     if (isPlainReturn && !isNamedByUser) throw this.#explainUnclearOutcome(field, word, line);
     return 'info';
   }
@@ -440,10 +442,11 @@ export class Translation {
     );
   }
 
-  #readError(entry: JsonObject): Json | undefined {
+  #readError(entry: JsonObject): FieldValue {
     const error = at(entry, this.layout.paths.error);
     const flag = readFlag(error);
-    return flag === null || flag === false || meaningOf(error) === 'ok' ? undefined : error;
+    const meansNoError = flag === null || flag === false || meaningOf(error) === 'ok';
+    return meansNoError ? undefined : error;
   }
 
   #explainAmbiguousOutput(line: number): UsageError {
@@ -456,7 +459,7 @@ export class Translation {
     );
   }
 
-  #explainMissingType(entry: JsonObject, word: Json | undefined, line: number): UsageError {
+  #explainMissingType(entry: JsonObject, word: FieldValue, line: number): UsageError {
     const has = word === undefined ? ` (the entry has ${Object.keys(entry).slice(0, 20).join(', ')})` : '';
     const error = this.#malformed(line, 'type', `one of invoke, ok, fail, info${has}`, word);
     if (typeof (entry as Entry)['Kind'] === 'boolean')
@@ -477,23 +480,23 @@ export class Translation {
 }
 
 /** Porcupine's events have a flag in place of a type, which is true for a return. */
-function meaningOfEventType(word: Json | undefined): Meaning | undefined {
+function meaningOfEventType(word: FieldValue): Meaning | undefined {
   if (typeof word !== 'boolean') return meaningOf(word);
   return word ? 'return' : 'invoke';
 }
 
-function classifyError(error: Json | undefined): Outcome {
+function classifyError(error: FieldValue): Outcome {
   if (error === undefined) return 'ok';
   return meaningOf(error) === 'absent' ? 'absent' : 'info';
 }
 
 /** A read that found no key has succeeded. Any other call that found none has changed nothing. */
-function typeOf(outcome: Outcome | 'invoke', info: FunctionInfo | undefined): OperationType {
+function toOperationType(outcome: Outcome | 'invoke', info: FunctionInfo | undefined): OperationType {
   if (outcome !== 'absent') return outcome;
   return info?.isRead === true ? 'ok' : 'fail';
 }
 
 /** Whether a field is missing, or has the value that Go gives to an unset one. */
-function isEmpty(value: Json | undefined): boolean {
+function isEmpty(value: FieldValue): boolean {
   return value === undefined || value === null || value === '' || value === false || value === 0;
 }
