@@ -68,6 +68,12 @@ const OPTIONS = listFields<ClusterPropertyOptions>()(
   'out',
 );
 
+interface FailureToShrink extends OriginalFailure {
+  readonly foundAtMs: number;
+  /** Set when the first `repro.json` is written. */
+  directory: string | undefined;
+}
+
 interface SavedFailure {
   readonly failure: Failure;
   readonly file: string | undefined;
@@ -98,6 +104,7 @@ export function clusterProperty(
   target: Target | string | URL,
   options: ClusterPropertyOptions = {},
 ): fc.Property<[Scenario]> {
+  // Inside a test runner's sandbox, the call is passed on to a copy of this module outside it.
   const main = loadInMainContext<{ clusterProperty: typeof clusterProperty }>(import.meta.url);
   if (main !== undefined) return main.clusterProperty(target, options);
   return new ClusterRuns(target, options).property;
@@ -112,8 +119,7 @@ class ClusterRuns {
   readonly #outcomes = new Map<string, Outcome>();
   readonly #found = new WeakMap<Scenario, SavedFailure>();
   #testbed: Testbed | undefined;
-  /** The failure that is being shrunk: how it failed, when it was found, and the directory of its `repro.json`. */
-  #original: (OriginalFailure & { readonly time: number; readonly directory: string }) | undefined;
+  #original: FailureToShrink | undefined;
 
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
     checkFields(options, OPTIONS, 'clusterProperty');
@@ -134,7 +140,7 @@ class ClusterRuns {
     const testbed = { target: this.#target, families: this.#options.faults ?? [] };
     const budgetMs = duration('clusterProperty: shrinkBudget', this.#options.shrinkBudget ?? '30s');
     const hasTimeLeft = (): boolean =>
-      this.#original === undefined || performance.now() - this.#original.time < budgetMs;
+      this.#original === undefined || performance.now() - this.#original.foundAtMs < budgetMs;
     const draw = (seed: number): Scenario => {
       // fast-check draws only when it is not shrinking, so a new draw begins a new search.
       this.#original = undefined;
@@ -154,7 +160,8 @@ class ClusterRuns {
     if (failure === undefined) return;
     // While shrinking, a different failure counts as a pass, so that the result still shows the original one.
     if (this.#original !== undefined && !failsAlike(outcome, this.#original)) return;
-    this.#found.set(scenario, { failure, file: this.#writeRepro(scenario, { ...outcome, failure }) });
+    this.#original ??= { ...outcome, failure, foundAtMs: performance.now(), directory: undefined };
+    this.#found.set(scenario, { failure, file: this.#writeRepro(scenario, failure, this.#original) });
     throw new Error(`${failure.kind}: ${failure.summary}`);
   }
 
@@ -177,19 +184,12 @@ class ClusterRuns {
   }
 
   /** Writes `repro.json` if the target's module is known. Each smaller failure overwrites the previous one. */
-  #writeRepro(scenario: Scenario, failed: OriginalFailure): string | undefined {
-    const { out = 'store' } = this.#options;
-    this.#original ??= {
-      ...failed,
-      time: performance.now(),
-      directory:
-        this.#module === undefined
-          ? ''
-          : createRunDirectory(out, this.#target.name, new Date(), scenario.seed),
-    };
+  #writeRepro(scenario: Scenario, failure: Failure, original: FailureToShrink): string | undefined {
     if (this.#module === undefined) return undefined;
+    const { out = 'store' } = this.#options;
+    original.directory ??= createRunDirectory(out, this.#target.name, new Date(), scenario.seed);
     const named = { ...scenario, target: fileURLToPath(this.#module) };
-    return writeRepro(this.#original.directory, { scenario: named, failure: failed.failure });
+    return writeRepro(original.directory, { scenario: named, failure });
   }
 
   /** The scenario, with the text that fast-check prints for it. */
@@ -233,24 +233,20 @@ function planScenarios(
   const plan = createPlan({ reference, testbed, runtime: simRuntime }, { ...options, nodes }, 'property');
   const [workload] = plan.workloads;
   const { rate: perSecond, timeLimit: timeLimitMs } = plan.values;
-  withinLimit(
-    LIMITS.operations,
-    '--rate: with this --time-limit',
-    Math.ceil((perSecond * timeLimitMs) / 1000),
-  );
+  const expectedOperations = (perSecond * timeLimitMs) / 1000;
+  withinLimit(LIMITS.operations, '--rate: with this --time-limit', Math.ceil(expectedOperations));
   const parts = faults.map((family) => ({ family, kinds: supportedKinds(family, simRuntime.abilities) }));
   const space = createSpace(plan, { parts });
   return (seed) => {
     const drawn = withoutGenerator(drawScenario(space, String(seed)));
     const { concurrency } = drawn;
-    const work = timeLimit(
-      timeLimitMs,
-      rate(perSecond, createGenerator(workload, 'generator', { concurrency })),
-    );
+    const generator = createGenerator(workload, 'generator', { concurrency });
+    const work = timeLimit(timeLimitMs, rate(perSecond, generator));
+    // The generator runs against an imaginary system that never fails, only to list its operations.
     const history = simulate(work, perfectOutcomes, {
       clients: concurrency,
       seed: String(seed),
-      operationsMax: Math.ceil((2 * perSecond * timeLimitMs) / 1000),
+      operationsMax: Math.ceil(2 * expectedOperations),
     });
     return { ...drawn, operations: listRecordedOperations(history, concurrency, timeLimitMs * NANOS_PER_MS) };
   };

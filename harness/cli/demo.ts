@@ -28,6 +28,13 @@ export const VARIANT = 'no-dedup';
 const BROKEN_LIMIT = '40s';
 /** Real clusters test the claim of progress only on request. The correct Raft needs a small part of this time. */
 const PROGRESS_LIMIT = '20s';
+const INTRODUCTION = [
+  'Raft is an algorithm that lets several machines keep the same data while some of them fail. Here, five of them',
+  '(nodes) keep lists of numbers. Ten clients append to the lists and read them at the same time. Meanwhile, the',
+  'leader of the nodes is cut off, killed or frozen again and again. Every request and every response is recorded.',
+  'At the end, a checker decides whether a single machine that never fails could have given these responses.',
+  'If so, no client noticed the faults.',
+];
 const BUG_EXPLANATION = [
   'Clients that get no response send their request again. A correct Raft notices that and acts once. This one acts',
   'twice, so a number that was appended once is in its list twice. A payment would have been made twice.',
@@ -57,26 +64,14 @@ export function demoCommand(): Command {
       const runtime = runtimeName === undefined ? await chooseRuntime() : findRuntime(runtimeName).name;
       const mayFallBack = runtimeName === undefined && runtime !== 'process';
       process.exitCode = await withWatch({ brief: !verbose }, (watch) =>
-        runBoth({ ...BASE, runtime, out, verbose }, watch, mayFallBack),
+        runBoth({ ...BASE, runtime, out, verbose }, watch, { mayFallBack }),
       );
     });
 }
 
-async function runBoth(requested: DemoOptions, watch: Watch, mayFallBack: boolean): Promise<number> {
+async function runBoth(requested: DemoOptions, watch: Watch, { mayFallBack = false }): Promise<number> {
   let shared = requested;
-  print(
-    [
-      '',
-      'Raft is an algorithm that lets several machines keep the same data while some of them fail. Here, five of them',
-      '(nodes) keep lists of numbers. Ten clients append to the lists and read them at the same time. Meanwhile, the',
-      'leader of the nodes is cut off, killed or frozen again and again. Every request and every response is recorded.',
-      'At the end, a checker decides whether a single machine that never fails could have given these responses.',
-      'If so, no client noticed the faults.',
-      '',
-      'Test 1 of 2: a correct Raft. It should pass.',
-      '',
-    ].join('\n'),
-  );
+  print(['', ...INTRODUCTION, '', 'Test 1 of 2: a correct Raft. It should pass.', ''].join('\n'));
   const runCorrect = (): Promise<WrittenRun | undefined> =>
     runAndPrint({ ...shared, progressLimit: PROGRESS_LIMIT }, watch);
   const correct = await runCorrect().catch((error: unknown) => {

@@ -2,7 +2,7 @@
  * Knossos's histories: registers, multi-registers and mutexes. Each gets the recorded verdict.
  */
 import assert from 'node:assert/strict';
-import { checkFile } from '../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../harness/tasks/check/check-file.ts';
 import { describeCorpus, rowsWithMore } from './corpus.ts';
 import { Slowest } from './slowest.ts';
 

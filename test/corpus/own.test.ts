@@ -1,7 +1,7 @@
 /** The project's own small files, modelled on what people save. Each row has arguments and the right exit codes. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { checkFile } from '../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../harness/tasks/check/check-file.ts';
 import { expectedRows, requireExitCodes } from './corpus.ts';
 
 const FILES = join(import.meta.dirname, '../fixtures/as-saved');

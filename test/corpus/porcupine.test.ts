@@ -2,7 +2,7 @@
  * Porcupine's own histories: etcd under Jepsen, and key-value logs. Each gets the verdict that Porcupine gives.
  */
 import assert from 'node:assert/strict';
-import { checkFile } from '../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../harness/tasks/check/check-file.ts';
 import { describeCorpus, rowsWithMore } from './corpus.ts';
 import { Slowest } from './slowest.ts';
 

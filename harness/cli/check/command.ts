@@ -87,7 +87,7 @@ function describeProperties(names: readonly (Consistency | CheckerName)[]): stri
 }
 
 export function checkCommand(): Command {
-  const names = FORMAT_NAMES.join(', ');
+  const formats = FORMAT_NAMES.join(', ');
   return new Command('check')
     .argument('<history...>', 'history files, directories, patterns, or - for standard input')
     .option(
@@ -159,7 +159,7 @@ export function checkCommand(): Command {
         'order the history by position in the file or by timestamp (default: check both if they differ)',
       ).choices(['file', 'time']),
     )
-    .option('--format <name>', `format of the files: ${names} (default: recognised by content)`)
+    .option('--format <name>', `format of the files: ${formats} (default: recognised by content)`)
     .optionsGroup('Search options:')
     .option('--timeout <duration>', 'time limit for each file, after which its verdict is unknown', '60s')
     .addOption(
@@ -237,6 +237,7 @@ async function check(paths: readonly string[], flags: CheckArguments): Promise<v
   } finally {
     progress.end();
   }
+  // The totals say "linearizable" or the like only if all files were checked for the same property.
   const adjective = adjectives.size > 1 ? 'passed' : [...adjectives].at(0);
   if (!isSingleFile && !isJson)
     process.stdout.write(`${printableLines(formatTotals(verdicts, adjective))}\n`);
@@ -254,10 +255,10 @@ function printReportPath(outcome: CheckOutcome, isJson: boolean): void {
   else if (!isJson) process.stdout.write(`\nReport: ${printableLines(report)}\n`);
 }
 
-/** How to print an outcome. `witness`: the user asked for an order of the operations. */
 interface Style {
   readonly isJson: boolean;
   readonly isSingleFile: boolean;
+  /** Whether the user asked for a valid order of the operations. */
   readonly witness: boolean;
   readonly verbose: boolean;
 }

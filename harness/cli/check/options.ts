@@ -56,6 +56,7 @@ export function parseCheckOptions(typed: CheckArguments): CheckOptions {
   if (given.checker !== undefined) assertChecker(given.checker);
   const property = defined({ ...parseProperty(given), checker: given.checker });
   rejectIneffectiveOptions(given, getPropertyName(property) ?? 'linearizable');
+  // The staleness model tolerates no staleness by default, while the checker set-full has no limit.
   const maxStaleness = given.maxStaleness ?? (given.checker === undefined ? '0' : undefined);
   const timeoutMs = parseDurationOption('--timeout', given.timeout);
   if (timeoutMs === 0) throw new UsageError('--timeout: expected a time longer than 0');
@@ -68,10 +69,7 @@ export function parseCheckOptions(typed: CheckArguments): CheckOptions {
     fields: given.field && parseFields(given.field),
     format: ifGiven(given.format, findFormat)?.name,
     memoryBytes: ifGiven(given.memory, parseMemory),
-    maxStalenessNs: ifGiven(
-      maxStaleness,
-      (text) => NANOS_PER_MS * parseDurationOption('--max-staleness', text),
-    ),
+    maxStalenessNs: ifGiven(maxStaleness, parseMaxStalenessNs),
     total: ifGiven(given.total, parseTotal),
     group: ifGiven(given.group, (text) =>
       parseNumber('--group', text, 'the number of keys in a read, such as 2'),
@@ -80,6 +78,7 @@ export function parseCheckOptions(typed: CheckArguments): CheckOptions {
   return { ...options, ...property, timeoutMs };
 }
 
+/** `--model` also takes the names of elle-cli, some of which stand for a checker or for isolation levels. */
 function translateModel(given: CheckArguments): CheckArguments {
   const { model, ...rest } = given;
   if (model === undefined || given.checker !== undefined) return given;
@@ -133,9 +132,8 @@ function parseProperty(
     anomalies: ifGiven(anomalies, parseAnomalies),
   });
   if (consistency === undefined) return transactionOptions;
-  if (anomalies !== undefined) {
+  if (anomalies !== undefined)
     throw new UsageError('--anomalies cannot be combined with --consistency; remove one of them');
-  }
   const model = consistencies.find((name) => name === consistency);
   return model === undefined
     ? { ...transactionOptions, levels: parseLevels(consistency) }
@@ -184,7 +182,7 @@ function parseAssumptions(given: CheckArguments): Assumptions | undefined {
 
 /** `1,3,2`, or as in the notation of papers `T1 < T3 < T2`. */
 function parseOrder(text: string): readonly number[] {
-  const numbers = text.split(/[,<\s]+/).map((item) => Number(item.replace(/^T/i, '') || NaN));
+  const numbers = text.split(/[,<\s]+/).map((item) => Number(item.replace(/^T/i, '')));
   const areNumbers = numbers.every((number) => Number.isSafeInteger(number) && number > 0);
   if (areNumbers && new Set(numbers).size === numbers.length) return numbers;
   throw new UsageError(
@@ -233,6 +231,9 @@ function parseDurationOption(flag: string, text: string): number {
   throw new UsageError(`${flag}: "${text}" is not a duration; expected for example 500ms, 30s or 2m`);
 }
 
+const parseMaxStalenessNs = (text: string): number =>
+  NANOS_PER_MS * parseDurationOption('--max-staleness', text);
+
 function parseNumber(flag: string, text: string, expected: string): number {
   const number = text.trim() === '' ? NaN : Number(text);
   if (Number.isFinite(number)) return number;
@@ -253,8 +254,9 @@ function parseTotal(text: string): Decimal {
 }
 
 function parseMemory(text: string): number {
-  const [, amount = '0', unit = 'k'] = /^(\d+(?:\.\d+)?)\s*([kmg])i?b?$/i.exec(text.trim()) ?? [];
-  const bytes = Number(amount) * 1024 ** (1 + 'kmg'.indexOf(unit.toLowerCase()));
+  const match = /^(\d+(?:\.\d+)?)\s*([kmg])i?b?$/i.exec(text.trim());
+  const bytesByUnit: Record<string, number> = { k: 1024, m: 1024 ** 2, g: 1024 ** 3 };
+  const bytes = match === null ? 0 : Number(match[1]) * bytesByUnit[match[2].toLowerCase()];
   if (bytes >= 1) return Math.round(bytes);
   throw new UsageError(`--memory: "${text}" is not a size; expected for example 512MB or 2GB`);
 }

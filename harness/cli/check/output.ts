@@ -9,7 +9,8 @@ import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import type { Rechecked } from '../../tasks/common/recheck.ts';
 import type { Description } from '../../tasks/check/evidence.ts';
 import { formatFileCount } from '../../tasks/check/files.ts';
-import { getAdjective, getProperty, type Checked } from '../../tasks/check/properties.ts';
+import type { Checked } from '../../tasks/check/check-file.ts';
+import { getAdjective, getProperty } from '../../tasks/check/properties.ts';
 
 const RUN_LABELS = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
 const NOT_PASSED_LABELS = { true: '', false: 'failed  ', unknown: 'unknown ', unread: 'not read' } as const;

@@ -78,9 +78,7 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
       json,
       seed,
     },
-    namedFaults: splitList(flags.nemesis ?? '').includes('partition')
-      ? nemesis.replace(/partition:[^,]*/, 'partition')
-      : nemesis,
+    namedFaults: namesPartition(flags) ? nemesis.replace(/partition:[^,]*/, 'partition') : nemesis,
     unusedFlagNotes: explainUnusedFlags(flags, { latencyMs, nemesis, nodes: nodes.length }),
   };
 }
@@ -97,23 +95,24 @@ function explainUnusedFlags(
   if (latencyMs === 0) notes['latencyDist'] = 'this option has no effect, because the latency is 0';
   if (nemesis === 'none')
     notes['nemesisInterval'] = 'this option has no effect, because the test has no faults';
-  if (nodes === 1 && splitList(flags.nemesis ?? '').includes('partition'))
+  if (nodes === 1 && namesPartition(flags))
     notes['nemesis'] = 'a cluster of one node cannot be partitioned, so no partition happens';
   return notes;
 }
 
-function splitList(text: string): string[] {
-  return text.split(',').map((item) => item.trim());
-}
+const splitList = (text: string): string[] => text.split(',').map((item) => item.trim());
+const namesPartition = ({ nemesis = '' }: Flags): boolean => splitList(nemesis).includes('partition');
 
 /** As in Maelstrom, `--node-count` replaces `--nodes`, and the other two flags add to either. */
 function parseNodes({ nodeCount, nodes, node = [], nodesFile }: Flags): string[] {
   const listed = nodes === undefined ? [] : splitList(nodes);
+  const numberFromZero = (count: number): string[] =>
+    Array.from({ length: count }, (_, index) => `n${index}`);
   if (nodeCount === undefined && /^\d+$/.test(nodes ?? ''))
     throw new UsageError(`--nodes: expected names such as n1,n2; for a number, use --node-count ${nodes}`);
   const names = [
     ...(nodesFile === undefined ? [] : readNodeNames(nodesFile)),
-    ...(nodeCount === undefined ? listed : nodeNames(wholeNumber('--node-count', nodeCount, 1), -1)),
+    ...(nodeCount === undefined ? listed : numberFromZero(wholeNumber('--node-count', nodeCount, 1))),
     ...node,
   ];
   requireNodeNames('--nodes, --node or --nodes-file', names);

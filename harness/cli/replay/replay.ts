@@ -63,7 +63,7 @@ export interface ReplayOptions extends DebugOptions, GuestDebugOptions, RunsOpti
 
 const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as const;
 
-/** Returns the exit code. `realTimes` is the least default number of runs on real clusters. */
+/** Returns the exit code. `realRunsMin` is the least default number of runs on real clusters. */
 export async function replay(path: string, options: ReplayOptions, realRunsMin: number): Promise<number> {
   const requestedRuns = parseRuns(options);
   const stored = pickFindings(await readStoredRun(path), options.finding);
@@ -75,8 +75,8 @@ export async function replay(path: string, options: ReplayOptions, realRunsMin: 
   const runtime = await runKind.resolveRuntime(testbed, { ...stored.scenario, runtime: runtimeName });
   assertFlagsFitRuntime(options, runtime, testbed.target);
   // The simulator supports every fault that a node program can get on any runtime.
-  if (!runtime.simulates || !findKind(testbed.target).prefersSimulator)
-    assertRuntimeSupports(stored, testbed, runtime);
+  const supportsAllFaults = runtime.simulates && findKind(testbed.target).prefersSimulator;
+  if (!supportsAllFaults) assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (testbed.changedVariables) printNote(printable(explainOtherEnvironment(testbed.changedVariables)));
   // A failure rate applies only to the runtime on which it was measured.
@@ -94,6 +94,7 @@ export async function replay(path: string, options: ReplayOptions, realRunsMin: 
     return withWatch(watchOptions, (watch) => debugGuest({ ...request, watch }, options));
   }
   if (!stored.isOutdated) return debug(stored, testbed, options);
+  // The simulator has changed since this run was stored, so its seed gives another run. Find one that fails first.
   const found = await withWatch(watchOptions, (watch) => searchOutdated(stored, { ...request, watch }));
   if (found.failing) return debug(found.failing, testbed, options);
   printLabelled('Repro', describeSearch(stored, found));
@@ -127,10 +128,9 @@ function assertFlagsFitRuntime(options: ReplayOptions, runtime: Runtime, target:
 function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
   const flag = findSimulatorFlag(options);
   if (flag === undefined) return;
-  const other = findKind(target).prefersSimulator
-    ? `leave out --runtime ${options.runtime}`
-    : 'use --runtime sim';
-  const change = options.runtime === undefined ? 'add --runtime sim' : other;
+  let change = 'use --runtime sim';
+  if (options.runtime === undefined) change = 'add --runtime sim';
+  else if (findKind(target).prefersSimulator) change = `leave out --runtime ${options.runtime}`;
   const remedy = canSimulate(target)
     ? change
     : `this system cannot be simulated, so omit ${flag} and read the nodes' logs in the report`;
@@ -139,54 +139,53 @@ function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
 
 async function runSimulated(request: Replay, options: ReplayOptions): Promise<number> {
   const { testbed, watch } = request;
-  // After a change of the engine or the setup, the seed may give another run, so similar runs are tried too.
-  const { changes, found } = await searchIfInexact(request.stored, request);
-  const isInexact = changes !== undefined && changes.length > 0;
-  const passingScenario = isInexact ? found?.passing : undefined;
-  const stored = found?.failing ?? {
-    ...request.stored,
-    ...(passingScenario && { scenario: passingScenario }),
-  };
+  // If the simulator or the setup (such as a server's version) has changed, the seed may give another run. A search
+  // then tries similar runs, and its result is replayed. `changes` is undefined if the setups cannot be compared.
+  const { changes, found: search } = await searchIfInexact(request.stored, request);
+  const hasSetupChanged = changes !== undefined && changes.length > 0;
+  let stored = search?.failing ?? request.stored;
+  if (hasSetupChanged && !search?.failing && search?.passing)
+    stored = { ...stored, scenario: search.passing };
   if (options.verifyDeterminism === true) {
     await verifyDeterminism(stored.scenario, testbed, watch);
     if (watch.signal.aborted) return EXIT.unknown;
   }
-  const { directory, record, verdicts, comparison, repeated } = await replaySimulated(
-    { ...request, stored },
-    options.trace === true,
-  );
+  const replayed = await replaySimulated({ ...request, stored }, options.trace === true);
+  const { directory, record, verdicts, comparison, repeated } = replayed;
   const { plan, results } = withoutSecrets(record);
   watch.observer.end();
-  const mustBeExact =
-    changes?.length === 0 && testbed.changedVariables === undefined && !watch.signal.aborted;
-  const deviation = mustBeExact ? describeDeviation(stored, { verdicts, comparison, repeated }) : undefined;
-  if (deviation !== undefined) {
-    // A violation counts even if the replay was not exact, so the error must not replace its verdict.
-    if (!verdicts.includes(false)) throw new InexactReplay(deviation);
-    printError(new InexactReplay(deviation));
-  }
+  const isSameEnvironment = changes?.length === 0 && testbed.changedVariables === undefined;
+  if (isSameEnvironment && !watch.signal.aborted) requireExactReplay(stored, replayed);
   if (options.json) {
     print({ directory, plan, results, replay: { comparison, repeated, changes } });
   } else {
     print(terminalSummary(record, summaryOptions(directory, options.verbose)));
-    if (isInexact) printLabelled('Replay', describeInexact(changes, found));
+    if (hasSetupChanged) printLabelled('Replay', describeInexact(changes, search));
     else if (comparison) printLabelled('Replay', messages.formatComparison(comparison, stored));
-    if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
-      printLabelled(
-        'Failure',
-        messages.formatFailure(stored.failure, findDecidingCheck(results, false, stored.failure.kind)),
-      );
+    const hasFinishedOnce = repeated !== undefined || !watch.signal.aborted;
+    if (stored.failure && hasFinishedOnce) {
+      const check = findDecidingCheck(results, false, stored.failure.kind);
+      printLabelled('Failure', messages.formatFailure(stored.failure, check));
+    }
     if (repeated) printLabelled('Repeated', messages.formatRepeated(repeated));
-    if (found && !isInexact) printLabelled('Repro', describeSearch(request.stored, found, directory));
+    if (search && !hasSetupChanged) printLabelled('Repro', describeSearch(request.stored, search, directory));
   }
-  const searchVerdicts = found?.notFixed === undefined ? [] : (['unknown'] as const);
-  return toExitCode([...verdicts, ...searchVerdicts], results.harnessProblems.length > 0, watch.signal);
+  // A passing replay does not count if the search could not show that the bug is fixed.
+  const allVerdicts = search?.notFixed === undefined ? verdicts : [...verdicts, 'unknown' as const];
+  return toExitCode(allVerdicts, results.harnessProblems.length > 0, watch.signal);
 }
 
-/** How the replays differ from the stored run or from each other. Undefined if they do not. */
+function requireExactReplay(stored: StoredRun, replayed: SimulatedReplay): void {
+  const deviation = describeDeviation(stored, replayed);
+  if (deviation === undefined) return;
+  // A violation counts even if the replay was not exact, so the error must not replace its verdict.
+  if (!replayed.verdicts.includes(false)) throw new InexactReplay(deviation);
+  printError(new InexactReplay(deviation));
+}
+
 function describeDeviation(
   { failure }: StoredRun,
-  { verdicts, comparison, repeated }: Pick<SimulatedReplay, 'verdicts' | 'comparison' | 'repeated'>,
+  { verdicts, comparison, repeated }: SimulatedReplay,
 ): string | undefined {
   if (comparison?.same === false) return `its history differs from entry ${comparison.entry} on`;
   if (repeated?.same === false) return 'its repetitions have different histories';
@@ -205,8 +204,10 @@ async function runOnClusters(request: Replay, options: ReplayOptions): Promise<n
   );
   if (error) printError(error);
   if (hasClients && !options.json) print(messages.formatFailureRate(stored.failure, runs, runtime.name));
-  const needsSearch = stored.isOutdated === true && error === undefined && !watch.signal.aborted;
-  if (needsSearch && (await findOutdatedFailure(request, runs, options))) return EXIT.invalid;
+  if (stored.isOutdated && error === undefined && !watch.signal.aborted) {
+    const { failing } = await concludeOutdatedRepro(request, runs, options);
+    if (failing !== undefined) return EXIT.invalid;
+  }
   const verdicts = runs.map(({ valid }) => valid);
   return toExitCode(verdicts, error !== undefined, watch.signal);
 }
@@ -243,12 +244,8 @@ function printClusterRun(
     reproduced: found.some((finding) => isSameFinding(finding, key)),
   }));
   if (json) {
-    print({
-      directory,
-      plan,
-      results,
-      replay: { number, runtime: runtime.name, ...(search && { findings }) },
-    });
+    const replayed = { number, runtime: runtime.name, ...(search && { findings }) };
+    print({ directory, plan, results, replay: replayed });
   } else if (search) {
     print(terminalSummary(record, summaryOptions(directory, verbose)));
     printLabelled(
@@ -263,21 +260,23 @@ function printClusterRun(
   }
 }
 
-/** Tries similar runs if none of the replays has failed. Returns whether any run has failed. */
-async function findOutdatedFailure(
+/** Prints whether a repro of an older version still fails. If no replay has failed, similar runs are tried first. */
+async function concludeOutdatedRepro(
   request: Replay,
   runs: readonly StoredVerdict[],
   { json }: ReplayOptions,
-): Promise<boolean> {
+): Promise<SearchResult> {
   const { stored } = request;
-  const failed = runs.find(({ valid }) => valid === false);
-  const found: SearchResult = failed
-    ? { runs: runs.length, failing: stored, isOwn: failed.failure?.kind === stored.failure?.kind }
+  const failedReplay = runs.find(({ valid }) => valid === false);
+  const search: SearchResult = failedReplay
+    ? { runs: runs.length, failing: stored, isOwn: failedReplay.failure?.kind === stored.failure?.kind }
     : await searchOutdated(stored, request);
-  const { directory = '', failure } = failed ?? found.notFixed?.run?.outcome ?? {};
-  const lines = describeSearch(stored, found, directory);
-  if (failure && !failed) lines.splice(1, 0, `${failure.kind} fails in ${fromHere(directory)}`);
+  const similarRun = search.notFixed?.run?.outcome;
+  const directory = (failedReplay ?? similarRun)?.directory ?? '';
+  const lines = describeSearch(stored, search, directory);
+  // A failed replay has printed its own line already. A similar run has not, so its line follows the headline.
+  if (similarRun?.failure) lines.splice(1, 0, `${similarRun.failure.kind} fails in ${fromHere(directory)}`);
   if (json) for (const line of lines) printNote(line);
   else printLabelled('Repro', lines);
-  return found.failing !== undefined;
+  return search;
 }

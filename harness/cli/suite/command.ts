@@ -131,7 +131,7 @@ async function runLocally(config: string | undefined, options: SuiteOptions): Pr
     print(formatPlan(suite, options.json === true));
   } else {
     // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
-    printVerdict(await runSuite(suite, options), options, shard.count === 1);
+    printVerdict(await runSuite(suite, options), options, { annotates: shard.count === 1 });
   }
 }
 
@@ -140,7 +140,7 @@ type OutputOptions = Pick<SuiteOptions, 'json' | 'verbose'>;
 function printVerdict(
   { gate, page }: WrittenVerdict,
   { json, verbose }: OutputOptions,
-  annotates = true,
+  { annotates = true } = {},
 ): void {
   print(json ? gate : gateSummary(gate, { ...terminalStyle(), page, brief: !verbose }));
   const blocking = listCauses(gate).filter(({ blocks }) => blocks);

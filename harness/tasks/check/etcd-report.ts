@@ -75,6 +75,7 @@ async function checkPast<Result extends Judgement>(
   const result = await run({ added, madeModel: model, explain: false });
   if (result.valid !== false) return result;
   if (objections.areConclusive) return overrule(result, false, objections.explain());
+  // The plain model gives the better explanation, if the history violates that too.
   const plain = await run({});
   if (plain.valid === false) return plain;
   return overrule(result, false, plain.valid === true ? objections.explain() : NO_ORDER);

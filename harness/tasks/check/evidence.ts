@@ -84,14 +84,14 @@ function describeFirstViolation(failedKeys: readonly KeyResult[]): string[] {
   if (others.length === 0) return lines;
   const named = others.slice(0, KEYS_NAMED).map(({ key }) => show(key));
   const more = others.length > named.length ? `, … (${others.length} in all)` : '';
-  return [
-    ...lines,
-    '',
-    `More keys did not pass: ${named.join(', ')}${more}; --only-key shows one key, --json all.`,
-  ];
+  const advice = '--only-key shows one key, --json all';
+  return [...lines, '', `More keys did not pass: ${named.join(', ')}${more}; ${advice}.`];
 }
 
-/** A minimal set of operations that cannot be ordered, if it is small, and where the longest valid order ends. */
+/**
+ * Two tables. `core` is a minimal set of operations that cannot be ordered. The longest valid order has `explained`
+ * operations and ends with `last`, in `state`; none of `stuck` can come next.
+ */
 function describeSearch({ explained, last, stuck, state, core, diagnosis }: KeyResult): string[] {
   // If the step budget cut the order short, its end tells us nothing about the culprit.
   const isCutShort =
@@ -192,20 +192,12 @@ export function describeStaleness({ keys }: StalenessResult): readonly string[] 
   if (worst !== undefined) {
     const subject =
       worst.key === null ? 'Reads were stale' : `Reads of key ${show(worst.key)} were the stalest`;
-    lines.push(
-      '',
-      `${subject}, by ${formatStaleness(worst)}, as these two values show:`,
-      ...formatZones(worst.conflict ?? []),
-    );
+    const headline = `${subject}, by ${formatStaleness(worst)}, as these two values show:`;
+    lines.push('', headline, ...formatZones(worst.conflict ?? []));
   }
   if (stale.length > 1) {
-    lines.push(
-      '',
-      ...formatTable(
-        ['key', 'stale by'],
-        ...truncateRows(stale.map((key) => [show(key.key), formatStaleness(key)])),
-      ),
-    );
+    const rows = stale.map((key) => [show(key.key), formatStaleness(key)]);
+    lines.push('', ...formatTable(['key', 'stale by'], ...truncateRows(rows)));
   }
   return [...lines, ...formatUnwritten(keys.flatMap(({ garbage }) => garbage))];
 }

@@ -46,17 +46,17 @@ export async function findJobs(
       jobs.push({ path, kind: 'history', bytes: stats?.size ?? 0 });
       continue;
     }
-    const before = { jobs: jobs.length, skipped };
-    for await (const { isRecognized, ...job } of isPattern ? expandPattern(path) : walk(path)) {
-      if (isRecognized || mayHoldHistory(job.path, fields))
-        jobs.push(asRuns ? job : { ...job, kind: 'history' });
-      else skipped++;
+    const candidates = await Array.fromAsync(isPattern ? expandPattern(path) : walk(path));
+    const histories = candidates.filter((job) => job.isRecognized || mayHoldHistory(job.path, fields));
+    if (histories.length === 0) {
+      const count = formatFileCount(candidates.length);
+      throw new UsageError(
+        `${path}: no history found (${count} looked at); expected one of ${FORMAT_NAMES.join(', ')}`,
+      );
     }
-    if (jobs.length > before.jobs) continue;
-    const count = formatFileCount(skipped - before.skipped);
-    throw new UsageError(
-      `${path}: no history found (${count} looked at); expected one of ${FORMAT_NAMES.join(', ')}`,
-    );
+    for (const job of histories)
+      jobs.push({ path: job.path, kind: asRuns ? job.kind : 'history', bytes: job.bytes });
+    skipped += candidates.length - histories.length;
   }
   return { jobs, skipped };
 }
@@ -69,12 +69,8 @@ async function* walk(directory: string): Candidates {
   if (run !== undefined) {
     const parts = await Promise.all((run.parts ?? [run.file]).map(tryStat));
     const bytes = parts.reduce((sum, part) => sum + (part?.size ?? 0), 0);
-    yield {
-      path: directory,
-      kind: run.recordedBy === 'splitbrain' ? 'run' : 'history',
-      bytes,
-      isRecognized: true,
-    };
+    const kind = run.recordedBy === 'splitbrain' ? 'run' : 'history';
+    yield { path: directory, kind, bytes, isRecognized: true };
     return;
   }
   for (const entry of await listDirectory(directory)) {
@@ -138,6 +134,7 @@ async function findRun(directory: string): Promise<HistoryFile | undefined> {
   const isJepsenRun =
     hasMarkerFile || (hasOnlyHistories && (copies.length > 1 || findWorkload(directory) !== undefined));
   if (isJepsenRun && copies.length > 0) return { file: join(directory, copies[0]), recordedBy: 'jepsen' };
+  // A report of etcd's robustness tests has a file for each client. `file` is then only a name for messages.
   const parts = names
     .filter((name) => /^client-\d+$/.test(name))
     .map((name) => join(directory, name, 'operations.json'))

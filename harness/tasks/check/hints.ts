@@ -97,7 +97,8 @@ export class FailedWrites implements Transform {
   #count({ process, type, f, value }: Operation): void {
     if (process === 'nemesis' || READ_ONLY_FUNCTIONS.has(f)) return;
     const steps = hasSteps(value) ? (value as readonly (readonly Json[])[]) : undefined;
-    if (steps?.every(([step]) => step === 'r') === true) return;
+    const isReadOnlyTransaction = steps?.every(([step]) => step === 'r') === true;
+    if (isReadOnlyTransaction) return;
     const isRefused = type === 'fail' || (type === 'ok' && f === 'cas' && value === false);
     if (type === 'ok' && !isRefused) this.#hasSucceeded = true;
     // The success of any function counts above, but the message counts only those that are known to be writes.
@@ -139,6 +140,7 @@ export class MissingValues implements Transform {
 function getReadValue({ invoke, completion }: Call): Json | undefined {
   if (completion?.type !== 'ok') return undefined;
   if (invoke.f === 'read' || invoke.f === 'get') return completion.value;
+  // A successful compare-and-set of [expected, new] has found the expected value.
   const isMatch = invoke.f === 'cas' && completion.value !== false && Array.isArray(invoke.value);
   return isMatch ? (invoke.value as readonly Json[])[0] : undefined;
 }
@@ -166,7 +168,7 @@ const getKey = ({ invoke, completion }: Call): string => canonical(invoke.key ??
 function findInitialValues(calls: readonly Call[]): Map<string, { value: Json; index: number }> {
   const firstWriteEndByKey = new Map<string, number>();
   const firstAppendStartByKey = new Map<string, number>();
-  const firstWriteStartByKeyAndValue = new Map<string, number>();
+  const firstWriteStartByValue = new Map<string, number>();
   for (const call of calls) {
     const { invoke, completion } = call;
     if (completion?.type === 'fail') continue;
@@ -174,7 +176,7 @@ function findInitialValues(calls: readonly Call[]): Map<string, { value: Json; i
     if (invoke.f === 'append') firstAppendStartByKey.getOrInsert(key, invoke.index);
     const written = getWrittenValue(call);
     if (written === undefined) continue;
-    firstWriteStartByKeyAndValue.getOrInsert(`${key} ${canonical(written)}`, invoke.index);
+    firstWriteStartByValue.getOrInsert(`${key} ${canonical(written)}`, invoke.index);
     if (completion?.type === 'ok')
       firstWriteEndByKey.set(key, Math.min(firstWriteEndByKey.get(key) ?? Infinity, completion.index));
   }
@@ -189,10 +191,7 @@ function findInitialValues(calls: readonly Call[]): Map<string, { value: Json; i
     const wasOverwritten = isBefore(firstWriteEndByKey.get(key), invoke.index);
     // Appends build values that no single operation wrote.
     const mayBeAppended = isBefore(firstAppendStartByKey.get(key), completion.index);
-    const mayBeWritten = isBefore(
-      firstWriteStartByKeyAndValue.get(`${key} ${canonical(value)}`),
-      completion.index,
-    );
+    const mayBeWritten = isBefore(firstWriteStartByValue.get(`${key} ${canonical(value)}`), completion.index);
     if (!wasOverwritten && !mayBeAppended && !mayBeWritten)
       values.getOrInsert(canonical(value), { value, index: invoke.index });
   }
@@ -210,9 +209,8 @@ const suspectOtherInitialState: HintRule = (calls, { model, init = null, isInitG
 };
 
 const suspectKeyValuePairs: HintRule = (calls, { model, isKeyGiven }) => {
-  if (isKeyGiven || TRANSACTIONAL.includes(model) || calls.some(({ invoke }) => invoke.key !== undefined)) {
-    return undefined;
-  }
+  const hasKeys = isKeyGiven || calls.some(({ invoke }) => invoke.key !== undefined);
+  if (hasKeys || TRANSACTIONAL.includes(model)) return undefined;
   const values = calls.flatMap((call) => [call.invoke.value, getReadValue(call) ?? null]);
   const given = values.filter((value) => value !== null);
   const isPair = (value: Json): boolean => Array.isArray(value) && value.length === 2 && !hasSteps(value);

@@ -50,9 +50,9 @@ export const isolationProperty: Property = {
       timeoutMs,
     });
     const { valid, examined, asked } = result;
-    // The default level depends on what the history says about time.
-    const chosen = (levels ?? anomalies) === undefined && { consistency: asked.join() };
-    return { valid, examined, result, ...chosen, notes: suggestInit(result, init) };
+    // The default level depends on whether the history has times, so the result names the level that was checked.
+    const defaultLevel = (levels ?? anomalies) === undefined && { consistency: asked.join() };
+    return { valid, examined, result, ...defaultLevel, notes: suggestInit(result, init) };
   },
   async listProblems({ result }: Judgement<IsolationResult>, history) {
     return (await import('../../../checkers/isolation/checker.ts')).problemsOf(result, history);
@@ -107,6 +107,7 @@ function findReasons({ valid, anomalies, violated }: IsolationResult): readonly 
     example,
   }));
   const reasons = valid === false && violations.length > 0 ? violations : missedLevels;
+  // One example often rules out several levels, and is shown only once.
   return [...Map.groupBy(reasons, ({ example }) => example.explanation).values()].map(([first]) => first);
 }
 

@@ -5,7 +5,7 @@ import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';
 import type { CheckListener, CheckOptions } from './property.ts';
-import { checkFile, type Checked } from './properties.ts';
+import { checkFile, type Checked } from './check-file.ts';
 
 /** The result of a job. `error`: the user must fix something before the job can run. */
 export type CheckOutcome =

@@ -1,17 +1,19 @@
 /**
  * Checks the files that `splitbrain check` has found, in the calling thread or in others (placement.ts).
- * MaelstromOutcomes are reported in the order of the jobs, each as early as that order allows.
+ * Outcomes are reported in the order of the jobs, each as early as that order allows.
  */
 import { existsSync } from 'node:fs';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
+import { TIME_UP } from '../../history/time-up.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { startThread, startThreadApart, type Channel } from '../../base/threads/thread.ts';
 import { timerMs } from '../../base/time.ts';
 import { findJobs, type CheckJob, type FoundJobs } from './files.ts';
 import { choosePlacement } from './placement.ts';
-import type { CheckOptions, ReadFile } from './property.ts';
-import { createTimeoutResult, getPropertyName } from './properties.ts';
+import type { CheckOptions, ReadFile, TimedJudgement } from './property.ts';
+import { type Checked, describeRequest } from './check-file.ts';
+import { getPropertyName } from './properties.ts';
 import type { CheckMessage } from './worker.ts';
 import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import { errorToOutcome, runJob, type CheckOutcome } from './job.ts';
@@ -44,31 +46,33 @@ export async function runJobs(
   jobs: readonly CheckJob[],
   { options, progress, onOutcome }: JobOptions,
 ): Promise<void> {
-  const outcomes = new Map<number, CheckOutcome>();
+  const unreported = new Map<number, CheckOutcome>();
   let nextToReport = 0;
+  const reportInOrder = (): void => {
+    for (;;) {
+      const outcome = unreported.get(nextToReport);
+      if (outcome === undefined) return;
+      unreported.delete(nextToReport);
+      onOutcome(outcome);
+      nextToReport++;
+    }
+  };
   const check = async (position: number, thread?: CheckThread): Promise<void> => {
     const job = jobs[position];
     progress.begin(job.path);
     const listener = { onProgress: progress.reporter(job.path) };
-    outcomes.set(position, await (thread?.run(job) ?? runJob(job, options, listener)));
-    for (
-      let outcome = outcomes.get(nextToReport);
-      outcome !== undefined;
-      outcome = outcomes.get(++nextToReport)
-    ) {
-      outcomes.delete(nextToReport);
-      onOutcome(outcome);
-    }
+    unreported.set(position, await (thread?.run(job) ?? runJob(job, options, listener)));
+    reportInOrder();
     progress.finish(job.path);
   };
-  const { count, needsOwnProcess } = choosePlacement(jobs, options, progress.isShown);
-  if (count === 0) {
+  const { count: threadCount, needsOwnProcess } = choosePlacement(jobs, options, progress.isShown);
+  if (threadCount === 0) {
     for (const position of jobs.keys()) await check(position);
     return;
   }
   // If files are checked in parallel, no cores are left to check the keys of one file in parallel.
-  const threadOptions = count > 1 ? { ...options, threads: 1 } : options;
-  const pool = new Pool(count, () => new CheckThread(threadOptions, progress, needsOwnProcess));
+  const threadOptions = threadCount > 1 ? { ...options, threads: 1 } : options;
+  const pool = new Pool(threadCount, () => new CheckThread(threadOptions, progress, needsOwnProcess));
   const checks = jobs.map((_, position) => pool.use((thread) => check(position, thread)));
   await Promise.all(checks).finally(() => pool.close());
 }
@@ -137,4 +141,10 @@ export class CheckThread extends PoolWorker<CheckJob, CheckOutcome> {
       timerMs(timeoutMs + graceMs),
     );
   }
+}
+
+function createTimeoutResult(path: string, file: ReadFile, options: CheckOptions): Checked & TimedJudgement {
+  const summary = `The check was stopped because ${TIME_UP}.`;
+  const requested = describeRequest(getPropertyName(options) ?? 'linearizable', options);
+  return { path, ...file, ...requested, valid: 'unknown', result: null, summary, tookMs: options.timeoutMs };
 }

@@ -1,46 +1,27 @@
 /**
- * The table of the properties that `splitbrain check` can check, and the function that checks one file. Options, help
- * and printed verdicts follow the table. Each property imports its checker on demand, because loading all checkers
- * takes longer than most checks do.
+ * The table of the properties that `splitbrain check` can check. Options, help and printed verdicts follow it. Each
+ * property imports its checker on demand, because loading all checkers takes longer than most checks do.
  */
-import { dirname } from 'node:path';
 import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
 import { problemsOf } from '../../../checkers/linearizable/result.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
-import { UsageError } from '../../base/errors.ts';
-import type { LeftOut, Problem } from '../../history/checker.ts';
-import { requireEvidence } from '../../history/examined.ts';
-import type { History, Operation } from '../../history/operation.ts';
-import { TIME_UP } from '../../history/time-up.ts';
+import type { History } from '../../history/operation.ts';
 import * as evidence from './evidence.ts';
-import {
-  checkWhole,
-  observeEntries,
-  overrule,
-  describeTimed,
-  type Judgement,
-  type CheckerName,
-  type CheckListener,
-  type CheckOptions,
-  type Consistency,
-  type Property,
-  type PropertyName,
-  type ReadFile,
-  type TimedJudgement,
+import { checkWhole, describeTimed } from './property.ts';
+import type {
+  CheckerName,
+  CheckOptions,
+  Consistency,
+  Judgement,
+  Property,
+  PropertyName,
 } from './property.ts';
-import { locateHistory } from './files.ts';
-import { MaelstromOutcomes } from './maelstrom-outcomes.ts';
-import { findRule } from './maelstrom-runs.ts';
-import { checkWithResponses } from './responses.ts';
-import { JEPSEN_FORMATS } from './reading/transforms.ts';
-import { withReadings } from './reading/rereading.ts';
-import { findNameHints, rethrowWithNameHint } from './reading/function-names.ts';
-import { resolveModel, type CheckSource } from './reading/source.ts';
+import { resolveModel } from './reading/source.ts';
 import { isolationProperty } from './isolation.ts';
 import { ownProperty, workloadProperties } from './workloads.ts';
-import { canReadTwice } from '../../history/formats/input.ts';
 
-interface Requested {
+/** What a file was checked for, as `--json` prints it. */
+export interface Requested {
   /** A consistency model, or one or more isolation levels. */
   readonly consistency?: string;
   readonly anomalies?: string;
@@ -48,18 +29,6 @@ interface Requested {
   /** Maelstrom's workload, if that chose the property. */
   readonly workload?: string;
 }
-
-/** What the page of `--report` needs beside the verdict. */
-export interface PageInput {
-  readonly history: History;
-  readonly isTimed: boolean;
-  readonly explain: () => readonly Problem[] | Promise<readonly Problem[]>;
-}
-
-/** One checked file, as `--json` prints it. `shown` is present with `--report`, until the page is written. */
-export type Checked = ReadFile &
-  Judgement &
-  Requested & { readonly path: string; readonly shown?: PageInput };
 
 /** One of our models, and also Elle's name for transactions that append to lists. The history tells which is meant. */
 export const LIST_APPEND = 'list-append';
@@ -81,12 +50,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
         split: options.key !== 'none',
         ...(onProgress !== undefined && { onProgress }),
       });
-      return {
-        valid: result.valid,
-        examined: result.examined,
-        result,
-        notes: await compareWithKnossos(source, options, result),
-      };
+      return { valid: result.valid, examined: result.examined, result };
     },
     describe: ({ result }: Judgement<LinearizableResult>) => evidence.describeLinearizability(result),
     // The first check streams the file and keeps no entries. The figures of the page need them, so check again.
@@ -146,38 +110,12 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
     async check(source, { maxStalenessNs = 0 }, listener) {
       const { freshness, measureStaleness } = await import('../../../checkers/weaker/staleness.ts');
       const measure = (history: History): StalenessResult => measureStaleness(history, source);
-      const judgement = await checkWhole(source, listener, measure, maxStalenessNs > 0);
+      const judgement = await checkWhole(source, listener, measure, { measuresTime: maxStalenessNs > 0 });
       return { ...judgement, valid: freshness(judgement.result, maxStalenessNs) };
     },
     describe: describeTimed(evidence.describeStaleness),
   },
 };
-
-const RECHECK_MS_MIN = 1000;
-
-/**
- * Returns a note if the violation depends only on reads of nil, which Knossos accepts in any state. That needs a second
- * check without those reads, so there is no note for a pipe, or if the second check takes too long.
- */
-async function compareWithKnossos(
-  { path, format, model }: CheckSource,
-  options: CheckOptions,
-  { valid, keys, tookMs }: LinearizableResult,
-): Promise<readonly string[]> {
-  const isKnossos = JEPSEN_FORMATS.includes(format) && (model === 'register' || model === 'cas-register');
-  if (valid !== false || !isKnossos || options.explain === false || options.nilReads !== undefined) return [];
-  const blamesNil = keys.every(
-    (key) => key.valid !== false || [...key.core, ...key.stuck].some(({ text }) => text === 'read → nil'),
-  );
-  const timeoutMs = Math.min(options.timeoutMs - tookMs, Math.max(RECHECK_MS_MIN, 2 * tookMs));
-  if (!blamesNil || timeoutMs <= 0 || !(await canReadTwice(path))) return [];
-  const { result } = await checkFile(path, { ...options, timeoutMs, nilReads: 'unknown', explain: false });
-  if ((result as LinearizableResult).valid !== true) return [];
-  return [
-    'without its reads of nil, the history is linearizable. Knossos lets a read of nil match any value, so it ' +
-      'does not see this violation. If nil means that a read got no response, add --nil-reads unknown',
-  ];
-}
 
 export const PROPERTIES: Readonly<Record<PropertyName, Property>> = {
   ...consistencyModels,
@@ -199,6 +137,7 @@ export function getPropertyName(options: PropertyOptions): PropertyName | undefi
   return consistency ?? (isAboutTransactions ? 'isolation' : undefined);
 }
 
+/** Any checker that is not built in is the path of the user's own. */
 function toPropertyName(checker: string): PropertyName {
   return checkers.find((name) => name === checker) ?? 'own';
 }
@@ -220,125 +159,4 @@ export function formatPropertyOption(name: PropertyName): string {
   if (name === 'isolation') return 'isolation levels';
   if (name === 'own') return 'a checker of your own';
   return `${name in workloadProperties ? '--checker' : '--consistency'} ${name}`;
-}
-
-/**
- * Checks the history in this file, in this run's directory or, for `-`, on standard input. Throws a UsageError if it
- * cannot be read or the property does not fit it.
- */
-export async function checkFile(
-  path: string,
-  given: Partial<CheckOptions> = {},
-  listener: CheckListener = {},
-): Promise<Checked> {
-  const options = { timeoutMs: 60_000, ...given };
-  const hasUserChosen =
-    (getPropertyName(options) ?? options.model ?? options.algorithm ?? options.witness) !== undefined;
-  const found = hasUserChosen ? undefined : await locateHistory(path);
-  const run = found?.recordedBy === 'jepsen' ? findRule(dirname(found.file)) : undefined;
-  if (run === undefined) return checkHistory(path, options, listener);
-  const { workload, rule, note, availability } = run;
-  if (rule.checker !== undefined && options.init !== undefined)
-    throw new UsageError(
-      `${path}: --init has no effect with Maelstrom's workload ${workload}; remove the option`,
-    );
-  const outcomes = new MaelstromOutcomes();
-  const checked = await checkHistory(
-    path,
-    { ...options, ...rule },
-    { ...listener, onBatch: (batch) => batch.forEach((entry) => outcomes.add(entry)) },
-  );
-  return { ...outcomes.judge(checked, availability), workload, notes: [note, ...checked.notes] };
-}
-
-function checkHistory(path: string, options: CheckOptions, listener: CheckListener): Promise<Checked> {
-  const requested = getPropertyName(options);
-  // These options apply only to histories of single operations.
-  const { model, algorithm, witness } = options;
-  const mayBeTransactions =
-    requested === undefined &&
-    (algorithm ?? witness) === undefined &&
-    (model === undefined || model === LIST_APPEND);
-  const mayLackInvocations = mayBeTransactions || requested === 'isolation';
-  const { isTimeless = false, needsClients = isTimeless } = PROPERTIES[requested ?? 'linearizable'];
-  return withReadings(path, { ...options, mayLackInvocations, needsClients }, async (source, reading) => {
-    const isTransactional = mayBeTransactions && (await source.holdsTransactions());
-    const name = isTransactional ? 'isolation' : (requested ?? 'linearizable');
-    const property = PROPERTIES[name];
-    const { format } = source;
-    if (source.info.timeless && property.isTimeless === undefined) {
-      throw new UsageError(
-        `${path}: a ${format} history has no times, and ${formatPropertyOption(name)} needs them; ` +
-          'use --consistency sequential',
-      );
-    }
-    const history: Operation[] = [];
-    const keepBatch = (batch: History): void => batch.forEach((entry) => history.push(entry));
-    const check = (from: CheckSource): ReturnType<Property['check']> => {
-      // The page of `--report` needs all entries, and the fast path `readSteps` does not produce any.
-      const kept =
-        options.report === undefined ? from : observeEntries({ ...from, readSteps: undefined }, keepBatch);
-      return runProperty(property, observeEntries(kept, listener.onBatch), reading, listener).catch(
-        rethrowWithNameHint,
-      );
-    };
-    // The check of isolation compares responses itself, and a user's checker gives them its own meaning.
-    const comparesResponses = name !== 'isolation' && name !== 'own';
-    const checked = await (comparesResponses ? checkWithResponses(source, reading, check) : check(source));
-    const { notes: checkNotes = [], whyUnsureOfPass, ...found } = checked;
-    const weighed = withholdWithoutEvidence(found, source.leftOut());
-    const whyUnsure = source.whyUnsure(found.valid) ?? (found.valid === true ? whyUnsureOfPass : undefined);
-    const judgement = whyUnsure === undefined ? weighed : overrule(weighed, 'unknown', whyUnsure);
-    const explain: PageInput['explain'] = () =>
-      property.listProblems?.(found, history, source, reading) ?? [];
-    const nameHints = 'summary' in judgement ? findNameHints(String(judgement.summary)) : [];
-    // The check's notes explain the violation, which would contradict the reason why it is withheld.
-    const isViolationWithheld = found.valid === false && whyUnsure !== undefined;
-    const sourceNotes = source.notes(judgement, property.isAboutTransactions);
-    return {
-      path,
-      format,
-      notes: [...(isViolationWithheld ? [] : checkNotes), ...nameHints, ...sourceNotes],
-      ...describeRequest(name, options),
-      ...judgement,
-      ...(options.report !== undefined && { shown: { history, isTimed: source.info.isTimed, explain } }),
-    };
-  });
-}
-
-async function runProperty(
-  property: Property,
-  source: CheckSource,
-  options: CheckOptions,
-  listener: CheckListener,
-): ReturnType<Property['check']> {
-  if (source.model !== 'etcd') return property.check(source, options, listener);
-  const { checkEtcdReport } = await import('./etcd-report.ts');
-  return checkEtcdReport(source, options, (part, changed) => property.check(part, changed, listener));
-}
-
-/** `unread` lists the operations of the file that were skipped before the check. */
-function withholdWithoutEvidence(judgement: Judgement, unread: readonly LeftOut[]): Judgement {
-  if (judgement.examined === undefined) return judgement;
-  const examined = { ...judgement.examined, leftOut: [...unread, ...(judgement.examined.leftOut ?? [])] };
-  const { valid, summary } = requireEvidence({ valid: judgement.valid, summary: '', problems: [], examined });
-  if (valid === judgement.valid) return { ...judgement, examined };
-  return overrule({ ...judgement, examined }, valid, summary);
-}
-
-export function createTimeoutResult(
-  path: string,
-  file: ReadFile,
-  options: CheckOptions,
-): Checked & TimedJudgement {
-  const summary = `The check was stopped because ${TIME_UP}.`;
-  const requested = describeRequest(getPropertyName(options) ?? 'linearizable', options);
-  return { path, ...file, ...requested, valid: 'unknown', result: null, summary, tookMs: options.timeoutMs };
-}
-
-function describeRequest(name: PropertyName, { checker, levels, anomalies }: CheckOptions): Requested {
-  if (checker !== undefined) return { checker };
-  if (name !== 'isolation') return { consistency: name };
-  if (anomalies !== undefined) return { anomalies: anomalies.join() };
-  return { consistency: levels?.join() ?? 'strict-serializable' };
 }

@@ -61,6 +61,7 @@ export interface CheckOptions extends SourceOptions {
   readonly consistency?: Consistency;
   /** A `CheckerName`, or the user's module: `./mine.ts`, `./mine.ts#export`. */
   readonly checker?: string;
+  /** The path of the HTML page to write. */
   readonly report?: string;
   /** Isolation levels to check, instead of a consistency model. */
   readonly levels?: readonly Level[];
@@ -135,6 +136,7 @@ interface Remarks {
 export interface Property {
   /** Describes a history that passes, such as `linearizable`. One that fails gets "NOT" before it. */
   readonly adjective: string;
+  /** The line that the help shows. Empty for properties that the help does not list. */
   readonly meaning: string;
   readonly accepts: readonly SpecialOption[];
   /** The models that the check supports; the user need not name one. If absent, the check needs a model. */
@@ -181,12 +183,12 @@ export function observeEntries(source: CheckSource, onBatch: CheckListener['onBa
   return { ...source, operations: observe() };
 }
 
-/** For checks that need the whole history and cannot stop early. `measuresTime`: the unit of the times matters. */
+/** For checks that need the whole history and cannot stop early. With `measuresTime`, times need a known unit. */
 export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary' | 'examined'>>(
   source: CheckSource,
   { onRead }: CheckListener,
   check: (history: History) => Result | Promise<Result>,
-  measuresTime = false,
+  { measuresTime = false } = {},
 ): Promise<TimedJudgement<Result> & Judgement<Result> & Remarks> {
   const history: Operation[] = [];
   for await (const batch of source.operations) for (const operation of batch) history.push(operation);
@@ -195,14 +197,8 @@ export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary
   const begun = performance.now();
   const result = await check(history);
   const tookMs = performance.now() - begun;
-  return {
-    valid: result.valid,
-    examined: result.examined,
-    result,
-    summary: result.summary,
-    tookMs,
-    whyUnsureOfPass,
-  };
+  const { valid, examined, summary } = result;
+  return { valid, examined, result, summary, tookMs, whyUnsureOfPass };
 }
 
 /** The smallest plausible mean time between two entries. */

@@ -25,7 +25,7 @@ import type { CheckSource } from './reading/source.ts';
 function workloadProperty(
   meaning: string,
   accepts: readonly SpecialOption[],
-  make: (options: CheckOptions, source: CheckSource) => Promise<Checker>,
+  createChecker: (options: CheckOptions, source: CheckSource) => Promise<Checker>,
 ): Property {
   return {
     adjective: 'valid',
@@ -34,10 +34,10 @@ function workloadProperty(
     honoursTimeout: true,
     async check(source, options, listener) {
       const { maxStalenessNs = 0, timeoutMs } = options;
-      const checker = await make(options, source);
+      const checker = await createChecker(options, source);
       const check = async (history: History): Promise<Verdict> =>
         checker.check(history, { logs: {}, timeoutMs });
-      return checkWhole(source, listener, check, maxStalenessNs > 0);
+      return checkWhole(source, listener, check, { measuresTime: maxStalenessNs > 0 });
     },
     describe: describeTimed(describeProblems),
     listProblems,

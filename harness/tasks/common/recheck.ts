@@ -8,7 +8,7 @@ import { printableIndented } from '../../base/words.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/death.ts';
 import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
 import { withRepro } from '../../repro/run/run-repro.ts';
-import { leadLines } from '../../history/checker.ts';
+import { type Problem, leadLines } from '../../history/checker.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun } from '../../run/checks/check-run.ts';
 import { addCodeLocations } from '../../run/checks/places.ts';
 import { addStatements } from '../../run/checks/evidence/statements.ts';
@@ -74,11 +74,8 @@ export async function finishRun(directory: string, say?: (line: string) => void)
   try {
     const evidence = await gatherEvidence(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
     const checks = addTimeoutAdvice(evidence.checks, plan.invocation?.name);
-    const checked = {
-      ...run,
-      results: buildResults({ ...run.results, ...evidence, checks }),
-      complete: true,
-    };
+    const results = buildResults({ ...run.results, ...evidence, checks });
+    const checked = { ...run, results, complete: true };
     const warnings = saveWarnings(await saveRun(directory, checked, []));
     return withRepro({ ...checked, notes: [...notes, ...warnings] });
   } catch (error) {
@@ -99,6 +96,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
   const targetModule = withParam(resolveTargetModule(locateTarget(plan, run.directory), targets), plan.param);
   const target = await loadTarget(targetModule);
   const recorded = { plan, history, logs, faults, startedMs, watched, misreports, problems };
+  // Some kinds of run, such as a search for races, bring their own checkers instead of using the workload's.
   const { checkers } = findRunKind(plan).createDriver();
   const found =
     checkers === undefined
@@ -111,11 +109,8 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
           timeoutMs,
         })
       : await checkInThisThread(recorded, target, checkers, timeoutMs);
-  const withLocations = await addCodeLocations([...listFatalChecks(run), ...found], {
-    plan,
-    target,
-    targetModule,
-  });
+  const allChecks = [...listFatalChecks(run), ...found];
+  const withLocations = await addCodeLocations(allChecks, { plan, target, targetModule });
   const checks = await addStatements(withLocations, run.directory, recorded);
   return { ...recorded, target, checks, stopped, caveats };
 }
@@ -147,17 +142,13 @@ export function renderRechecked({ directory, valid, checks, claims, notes }: Rec
       why === undefined ? [] : [`  NOT TESTED: ${property} (${why})`],
     ),
     ...notes.map((note) => `  Note: ${note}`),
-    ...problems
-      .slice(0, PROBLEMS_SHOWN)
-      .flatMap((problem) => [
-        '',
-        problem.title,
-        ...leadLines(problem),
-        ...placeLines(problem.place),
-        problem.explanation,
-      ]),
+    ...problems.slice(0, PROBLEMS_SHOWN).flatMap(describeProblem),
     ...(omitted > 0 ? ['', `… and ${omitted} more; --json lists them all.`] : []),
   ]
     .map(printableIndented)
     .join('\n');
+}
+
+function describeProblem(problem: Problem): string[] {
+  return ['', problem.title, ...leadLines(problem), ...placeLines(problem.place), problem.explanation];
 }

@@ -1,4 +1,4 @@
-/** Chooses the turns of a rehearsed run at which a debugger should stop. All functions are pure. */
+/** Chooses the turns of a rehearsed run at which a debugger should stop. */
 import { periodOf, buildScene, timeOf } from '../../../reports/scene.ts';
 import { UsageError } from '../../base/errors.ts';
 import { NANOS_PER_MS, NANOS_PER_SECOND, parseDuration } from '../../base/time.ts';
@@ -10,7 +10,9 @@ import type { Rehearsal, Turn } from './rehearsal.ts';
 
 /** The times of log entries are rounded by less than this. */
 const LOG_ROUNDING_NS = 1000;
+/** How many turns before a problem's time are tried, because the last one may run no code of the program. */
 const FALLBACK_TURNS = 5;
+const POINT = /^(?:(?<node>.+)@)?(?:(?<index>\d+)|(?<sign>-?)(?<amount>[\d.]+) ?(?<unit>[a-z]+))$/;
 
 /** A time in nanoseconds since the start of the test, or the index of an entry in the history. */
 export type Point = { readonly node: string | undefined } & (
@@ -25,14 +27,14 @@ export interface Choice {
   readonly why: string;
   /** The line to prefer to the turn's first. */
   readonly line?: number | undefined;
-  /** Whether reruns have shown that the failure is decided here. */
+  /** Whether the first turn is the deciding event. */
   readonly isDeciding?: boolean;
 }
 
 /** Throws a UsageError unless the text is a value of `--break-at`. */
 export function parsePoint(text: string): Point {
-  const parts: (string | undefined)[] = /^(?:(.+)@)?(?:(\d+)|(-?)([\d.]+) ?([a-z]+))$/.exec(text) ?? [];
-  const [, node, index, sign, amount = '', unit = ''] = parts;
+  const parts: Partial<Record<string, string>> = POINT.exec(text)?.groups ?? {};
+  const { node, index, sign, amount = '', unit = '' } = parts;
   if (index !== undefined) return { node, index: Number(index) };
   const ms = parseDuration(amount + unit);
   if (ms !== undefined) return { node, time: Math.round((sign === '-' ? -ms : ms) * NANOS_PER_MS) };
@@ -89,24 +91,28 @@ export function chooseDefaultTurns(
   certain: Repro['certain'],
   problem: Problem | undefined,
 ): Choice[] {
-  const { turns } = rehearsal;
-  const start = { turns, why: 'at the start, because no failure of this run names an operation or a time' };
-  const laterTurns = turns.filter(({ node, time }) => node === certain?.node && time >= certain.time);
-  // A node may handle several events at the same time. `certain.tied` is the deciding event's position among them.
-  const decidingTurn = laterTurns
-    .filter(({ time, what }) => time === certain?.time && what !== 'disk' && what !== 'io')
-    .at(certain?.tied ?? 0);
-  const choices = [
-    {
-      turns: laterTurns.filter(({ number }) => number >= (decidingTurn?.number ?? 0)),
-      why: `${rehearsal.style.words.at} the event after which at least 7 of 8 reruns fail`,
-      line: certain?.line,
-      isDeciding: true,
-    },
-    ...(problem === undefined ? [] : chooseAtProblem(problem, rehearsal)),
-    start,
-  ];
-  return choices.filter((choice) => choice.turns.length > 0);
+  const why = 'at the start, because no failure of this run names an operation or a time';
+  const atDecidingEvent = certain === undefined ? [] : [chooseAtDecidingEvent(certain, rehearsal)];
+  const atProblem = problem === undefined ? [] : chooseAtProblem(problem, rehearsal);
+  return [...atDecidingEvent, ...atProblem, { turns: rehearsal.turns, why }].filter(hasTurns);
+}
+
+const hasTurns = ({ turns }: Choice): boolean => turns.length > 0;
+
+function chooseAtDecidingEvent(event: NonNullable<Repro['certain']>, { turns, style }: Rehearsal): Choice {
+  const laterTurns = turns.filter(({ node, time }) => node === event.node && time >= event.time);
+  // A node may handle several events at the same time, and `tied` is the deciding event's position among them. Turns
+  // that only resume after I/O do not count as events.
+  const tiedTurns = laterTurns.filter(
+    ({ time, what }) => time === event.time && what !== 'disk' && what !== 'io',
+  );
+  const decidingTurn = tiedTurns.at(event.tied ?? 0);
+  return {
+    turns: decidingTurn ? laterTurns.slice(laterTurns.indexOf(decidingTurn)) : laterTurns,
+    why: `${style.words.at} the event after which at least 7 of 8 reruns fail`,
+    line: event.line,
+    isDeciding: true,
+  };
 }
 
 /**
@@ -114,57 +120,63 @@ export function chooseDefaultTurns(
  * first place if it lies in such a request too.
  */
 export function preferCulprits(choices: Choice[], problem: Problem, rehearsal: Rehearsal): Choice[] {
-  const { run, statements } = rehearsal;
-  const calls = callsAt(problem.operations ?? [], run.history);
-  const isBlamed = ({ operation, line }: SavedStatement): boolean =>
-    line !== undefined &&
-    line.line === problem.place?.line &&
-    problem.operations?.includes(operation ?? -1) === true;
-  const write = statements.findLast(isBlamed);
-  const call = calls.find(({ invoke }) => invoke.index === write?.operation) ?? calls.at(-1);
-  if (call === undefined) return choices;
-  const turns = findHandlingTurns(call, rehearsal);
-  const why = `where the problem appears (${problem.title}), at ${describeCall(call)}`;
-  // The write was sent in the request's last turn before the write's time. Without a write, no turn matches.
-  const sentNs = ((write?.atMs ?? -Infinity) - run.startedMs) * NANOS_PER_MS + LOG_ROUNDING_NS;
-  const sendingTurnNs = turns.findLast(({ time }) => time <= sentNs)?.time;
-  const atWrite = { turns: turns.filter(({ time }) => time === sendingTurnNs), why, line: write?.line?.line };
-  const culpritTurns = new Set(calls.flatMap((culprit) => findHandlingTurns(culprit, rehearsal)));
-  const deciding = choices.filter((choice) => choice.isDeciding && culpritTurns.has(choice.turns[0]));
-  return [...deciding, atWrite, { turns, why }, ...choices].filter((choice) => choice.turns.length > 0);
+  const { operations = [], place } = problem;
+  const culprits = callsAt(operations, rehearsal.run.history);
+  const isOffending = ({ operation, line }: SavedStatement): boolean =>
+    line !== undefined && line.line === place?.line && operations.some((index) => index === operation);
+  const write = rehearsal.statements.findLast(isOffending);
+  const writer = culprits.find(({ invoke }) => invoke.index === write?.operation) ?? culprits.at(-1);
+  if (writer === undefined) return choices;
+  const atRequest = chooseAtCulprit(writer, problem, rehearsal);
+  const atWrite = write === undefined ? [] : [narrowToStatement(atRequest, write, rehearsal)];
+  const culpritTurns = new Set(culprits.flatMap((culprit) => findHandlingTurns(culprit, rehearsal)));
+  const atDecidingEvent = choices.filter(({ isDeciding, turns }) => isDeciding && culpritTurns.has(turns[0]));
+  return [...atDecidingEvent, ...atWrite, atRequest, ...choices].filter(hasTurns);
+}
+
+/** A request sends a statement in its last turn before the statement's time. */
+function narrowToStatement(
+  { turns, why }: Choice,
+  { atMs, line }: SavedStatement,
+  { run }: Rehearsal,
+): Choice {
+  const sentNs = (atMs - run.startedMs) * NANOS_PER_MS + LOG_ROUNDING_NS;
+  const sendingTurn = turns.findLast(({ time }) => time <= sentNs);
+  return { turns: turns.filter(({ time }) => time === sendingTurn?.time), why, line: line?.line };
+}
+
+function chooseAtCulprit(culprit: Call, { title }: Problem, rehearsal: Rehearsal): Choice {
+  const why = `where the problem appears (${title}), at ${describeCall(culprit)}`;
+  return { turns: findHandlingTurns(culprit, rehearsal), why };
 }
 
 /** Chooses the operation that the problem blames, and as fallbacks the last turns before the problem's time. */
 function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { plan, history, startedMs } = rehearsal.run;
   const run = { plan, history, results: { startedMs } };
-  const { period, nodes, figures, ...scene } = buildScene(problem, run);
+  // The scene is what the report shows of the problem: its operations, nodes, period and figures.
+  const { period, nodes, figures, calls, ...scene } = buildScene(problem, run);
   // An application's invariants are checked only at intervals, so the problem's time is imprecise. Its last operation
   // is a better place to stop.
-  const culprit = scene.culprit ?? (rehearsal.style.runsInsideFramework ? scene.calls.at(-1) : undefined);
-  const marks = figures
-    .slice(0, 1)
-    .flatMap((figure) => (figure.shape === 'lanes' ? figure.lanes : []))
-    .flatMap((lane) => lane.marks);
-  // A contradiction between several marks of the figure exists from the moment at which the last of them begins.
-  const contradiction = periodOf(
-    marks.filter(({ look }) => look === 'wrong').map(({ from }) => timeOf(from, run)),
-  );
-  const end = ((contradiction ?? period)?.[1] ?? -Infinity) + LOG_ROUNDING_NS;
-  const earlierTurns = rehearsal.turns.filter(
-    ({ node, time }) => time <= end && (nodes.length === 0 || nodes.includes(node)),
-  );
-  const why = `where the problem appears (${problem.title})`;
-  const atCulprit = culprit && {
-    turns: findHandlingTurns(culprit, rehearsal),
-    why: `${why}, at ${describeCall(culprit)}`,
-  };
-  // The last turn may run no code of the program, so the ones before it are candidates too.
-  const atTime = earlierTurns
+  const culprit = scene.culprit ?? (rehearsal.style.runsInsideFramework ? calls.at(-1) : undefined);
+  const atCulprit = culprit === undefined ? [] : [chooseAtCulprit(culprit, problem, rehearsal)];
+  // If the main figure marks several intervals as wrong, they contradict each other once the last of them has begun.
+  const figure = figures.at(0);
+  const marks = figure?.shape === 'lanes' ? figure.lanes.flatMap((lane) => lane.marks) : [];
+  const wrongStarts = marks.filter(({ look }) => look === 'wrong').map(({ from }) => timeOf(from, run));
+  const [, problemNs] = periodOf(wrongStarts) ?? period ?? [];
+  if (problemNs === undefined) return atCulprit;
+  const atTime = rehearsal.turns
+    .filter(
+      ({ node, time }) => time <= problemNs + LOG_ROUNDING_NS && (nodes.length === 0 || nodes.includes(node)),
+    )
     .slice(-FALLBACK_TURNS)
     .reverse()
-    .map((turn) => ({ turns: [turn], why: `${why}, located by its time` }));
-  return atCulprit === undefined ? atTime : [atCulprit, ...atTime];
+    .map((turn) => ({
+      turns: [turn],
+      why: `where the problem appears (${problem.title}), located by its time`,
+    }));
+  return [...atCulprit, ...atTime];
 }
 
 /**
@@ -175,6 +187,7 @@ function findHandlingTurns({ invoke, completion }: Call, { run, turns }: Rehears
   const operationNumber = run.history.filter(
     ({ process, type, index }) => process === invoke.process && type === 'invoke' && index <= invoke.index,
   ).length;
+  // A node program's request has its operation's number, and an external system's has its operation's start time.
   const handling = turns.filter(
     ({ request }) =>
       request?.process === invoke.process &&
@@ -182,7 +195,8 @@ function findHandlingTurns({ invoke, completion }: Call, { run, turns }: Rehears
   );
   const accepted = handling.filter(({ request }) => request?.reply !== 'refused');
   const atRespondingNode = accepted.filter(({ node }) => node === completion?.node);
-  return [atRespondingNode, accepted].find(({ length }) => length > 0) ?? handling;
+  if (atRespondingNode.length > 0) return atRespondingNode;
+  return accepted.length > 0 ? accepted : handling;
 }
 
 function describeCall({ invoke }: Call): string {

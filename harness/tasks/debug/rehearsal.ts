@@ -1,7 +1,4 @@
-/**
- * A rehearsal runs a scenario once without a debugger, and records each *turn*: one event that a node handles. The
- * simulator is deterministic, so later runs have the same turns in the same order, and `revisitTurns` can stop at one.
- */
+/** Records the turns of a run. The simulator is deterministic, so `revisitTurns` can stop at one in a later run. */
 import { defined, isJsonObject } from '../../base/json.ts';
 import type { ClientContext, ClientFactory } from '../../client/client.ts';
 import type { Reply } from '../../cluster/cluster.ts';
@@ -32,7 +29,6 @@ interface TracedRequest {
   reply?: Reply['kind'];
 }
 
-/** An event that a node handles, including the promise continuations that it triggers. */
 export interface Turn {
   /** Position among the turns of all nodes and clients. */
   readonly number: number;
@@ -105,15 +101,10 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
       const request = tracer.findRequest(cause);
       const number = turnCount++;
       // A turn for a response runs in a client, where the debugger never stops. It still takes a number.
-      if (cause.what !== 'answer')
-        turns.push({
-          number,
-          node: id,
-          time: world.now,
-          description: describeCause(cause),
-          what: cause.what,
-          request,
-        });
+      if (cause.what !== 'answer') {
+        const description = describeCause(cause);
+        turns.push({ number, node: id, time: world.now, description, what: cause.what, request });
+      }
       return run();
     },
     call(deadlineMs, run) {

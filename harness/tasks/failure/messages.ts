@@ -52,16 +52,15 @@ export interface ShrinkDetails {
 }
 
 export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string {
-  const { failure, file, tookMs, unchanged, recipe } = details;
-  const { runtime = SIM } = details;
-  const isExact = isSimulator(runtime);
+  const { failure, file, tookMs, unchanged, recipe, runtime = SIM } = details;
+  const isSimulated = isSimulator(runtime);
   const faults = countFaultsLeft(shrunk, failure);
   const size =
     recipe === undefined ? formatSize(shrunk, faults) : `a recipe: ${printable(describeRecipe(recipe))}`;
   const subject = unchanged ? 'The run' : 'The shrunk run';
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
-  const tries = formatTries(shrunk, isExact ? 'scenario' : 'run');
+  const tries = formatTries(shrunk, isSimulated ? 'scenario' : 'run');
   const command = (name: 'replay' | 'shrink'): string =>
     printable(formatCommand(name, file, { scenario: shrunk.scenario, runtime }));
   const lines = [
@@ -70,7 +69,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
       : `Shrunk in ${seconds} s to ${size}; ${tries}.`,
   ];
   if (recipe !== undefined) lines.push(explainRecipe(recipe));
-  if (!isExact) lines.push(`${subject} ${describeFailureRate(shrunk.fails)}.`);
+  if (!isSimulated) lines.push(`${subject} ${describeFailureRate(shrunk.fails)}.`);
   if (!shrunk.finished)
     lines.push(
       `Shrinking stopped early, so a smaller failing run may exist. To continue: ${command('shrink')}`,
@@ -79,7 +78,8 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
   lines.push('', printableIndented(`${failure.kind}: ${failure.summary}`), '');
   lines.push(printableIndented(describeScenario(shrunk.scenario)), PLANNED_TIMES);
   lines.push(...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable), '');
-  if (shrunk.diagnosis !== undefined && isExact) lines.push(...formatDiagnosis(shrunk.diagnosis, runtime));
+  if (shrunk.diagnosis !== undefined && isSimulated)
+    lines.push(...formatDiagnosis(shrunk.diagnosis, runtime));
   if (runtime === SIM)
     lines.push(
       `Written to ${path}. The mocha test next to it fails until the bug is fixed.`,
@@ -97,21 +97,19 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
 /** What `keep` says of a regression that is large, or that may become smaller. `path` names its run. */
 export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: string): string[] {
   if (!findRunTraits(scenario).hasClients) return [];
-  // A scenario without a list of operations generates them, and always counts as large.
-  const operations = shrunk?.operations ?? scenario.operations?.length ?? Infinity;
+  const operations = shrunk?.operations ?? scenario.operations?.length;
   const faults = shrunk
     ? countShrunkFaults(shrunk.faults, scenario)
     : { injected: scenario.faults.length, settings: [] };
-  const isSmall = !isLarge({ operations, faults: faults.injected });
+  // A scenario without a list of operations generates them, and always counts as large.
+  const isSmall = operations !== undefined && !isLarge({ operations, faults: faults.injected });
   if (isSmall && shrunk?.stoppedEarly !== true) return [];
-  const load = operations === Infinity ? 'generated operations' : plural(operations, 'operation');
+  const load = operations === undefined ? 'generated operations' : plural(operations, 'operation');
   const size = `${isSmall ? 'Note' : 'Warning'}: the regression has ${load} and ${describeFaultCount(faults)}.`;
   if (shrunk?.finished === true) return [`${size} ${STILL_LARGE}`];
-  // Shrinking can also end within its budget without having proved that each fault is needed.
-  const whyUnfinished = shrunk?.stoppedEarly
-    ? 'Shrinking stopped early.'
-    : 'A smaller failing run may exist.';
-  const why = shrunk === undefined ? 'It was not shrunk.' : whyUnfinished;
+  let why = 'A smaller failing run may exist.';
+  if (shrunk === undefined) why = 'It was not shrunk.';
+  else if (shrunk.stoppedEarly) why = 'Shrinking stopped early.';
   return [
     `${size} ${why} To replace it with a smaller one, run these commands and delete it:`,
     `  ${formatCommand('shrink', path, { scenario, runtime })} --budget 10m`,

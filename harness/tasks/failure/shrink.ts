@@ -63,23 +63,28 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   // A repro that was shrunk earlier is smaller than its original run, even if this attempt has changed nothing.
   const wasShrunkBefore = found.shrunk !== undefined && found.shrunk.unchanged !== true;
   const unchanged = wasShrunkBefore ? undefined : shrunk.unchanged;
-  // Shrinking may replace a fault by one of another kind. The repro lists the kinds that the original run lacked.
-  const addedEarlier = found.shrunk?.added ?? [];
-  const originalFaults = found.scenario.faults.filter(
-    ({ plan }) => !addedEarlier.includes(`${plan.family}:${plan.kind}`),
-  );
-  const addedKinds = listAddedFaults(shrunk.scenario.faults, originalFaults);
-  const added = addedKinds.length === 0 ? undefined : addedKinds;
+  const added = listAddedKinds(found, shrunk);
   const diagnosis = shrunk.diagnosis && { ...shrunk.diagnosis, ...defined({ added }) };
   const repro = {
     ...buildShrunkRepro(shrunk, found.failure, defined({ recipe, unchanged, added })),
-    ...locateCertainEvent(shrunk),
+    ...locateDecidingEvent(shrunk),
     ...(await locateFailure(context.runtime)),
   };
   return { ...shrunk, ...defined({ recipe, diagnosis }), repro, tookMs: performance.now() - begun };
 }
 
-function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
+/** Shrinking may replace a fault by one of another kind. Returns the kinds that the original run lacked, if any. */
+function listAddedKinds(found: FoundFailure, shrunk: Diagnosed): string[] | undefined {
+  const addedEarlier = found.shrunk?.added ?? [];
+  const originalFaults = found.scenario.faults.filter(
+    ({ plan }) => !addedEarlier.includes(`${plan.family}:${plan.kind}`),
+  );
+  const added = listAddedFaults(shrunk.scenario.faults, originalFaults);
+  return added.length === 0 ? undefined : added;
+}
+
+/** The deciding event. In an application, the place that sent the deciding statement is more useful to a debugger. */
+function locateDecidingEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
   if (diagnosis?.certain === undefined) return {};
   const { event, tied, sent } = diagnosis.certain;
   return { certain: sent ?? { node: event.node, time: event.time, tied } };
@@ -135,14 +140,14 @@ async function readFailedRun(
     return undefined;
   const outcome = await readOutcome({ directory, record }, findKind(target, runtime).name);
   if (!failsAlike(outcome, { failure })) return undefined;
+  // A real run may have ended before some of its planned faults began. Those are dropped.
   const asRun = runtime.simulates ? scenario : withoutFaultsAfter(Infinity, scenario, record.history);
   return toRun(asRun, outcome, runtime);
 }
 
 async function shrinkOnClusters(found: FoundFailure, session: ShrinkSession): Promise<Diagnosed> {
   const { testbed, runtime, signal, runDirectory, watch } = session;
-  // `failFast` checks the history during the run, in an extra thread. That gains nothing in the short runs of
-  // shrinking.
+  // `failFast` needs an extra thread for checking, and gains nothing in the short runs of shrinking.
   const { failFast: _failFast, ...scenario } = found.scenario;
   const stored = await readFailedRun({ ...found, scenario }, testbed, runtime);
   const options = { ...session, stored, repeatsMax: countRepeats(found.fails, RERUNS_MIN) };

@@ -73,7 +73,7 @@ export async function storeFailure(
   }
   const killsProcess = isFatal(failure.kind);
   const wasChecked = !killsProcess && findKind(context.testbed.target).isSlowToSimulate === true;
-  const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
+  const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, { killsProcess });
   const file = keepRepro(written.directory, { scenario, failure, ...runtimeFields });
   return { scenario, failure, ...written, file, isRerun: true };
 }
@@ -83,23 +83,25 @@ export function storeSimulated(
   scenario: Scenario,
   destination: Destination,
   { testbed, evaluator, watch }: FailureContext,
-  killsProcess = false,
+  { killsProcess = false } = {},
 ): Promise<StoredRunFields> {
   return withProgress('saving the failing run', watch, async () => {
     const run = destination.run ?? createRun(destination.store, testbed.target.name, scenario.seed);
     const { directory } = run;
+    if (!killsProcess) {
+      const options = { ...destination, run, reporters, signal: delayAbort(watch.signal) };
+      return writeRun(scenario, testbed, options).catch((error: unknown) => {
+        if (error instanceof UnfinishedRun) return { directory };
+        throw error;
+      });
+    }
     try {
-      if (!killsProcess) {
-        const signal = delayAbort(watch.signal);
-        return await writeRun(scenario, testbed, { ...destination, run, reporters, signal });
-      }
       const written = { ...destination, run, checkLimitMs: POOL_CHECK_MS };
       const failure = (await evaluator?.evaluate(scenario, { written }))?.failure;
       if (failure !== undefined && isFatal(failure.kind)) noteFacts(directory, { fatal: failure });
       return await writeReports(directory, await finishRun(directory));
     } catch (error) {
-      if (killsProcess) watch.observer.phase(`the report could not be written: ${messageOf(error)}`);
-      else if (!(error instanceof UnfinishedRun)) throw error;
+      watch.observer.phase(`the report could not be written: ${messageOf(error)}`);
       return { directory };
     }
   });
@@ -142,10 +144,8 @@ export async function updateReports(
   const { diagnosis: _replaced, ...before } = record.results;
   const failure = findDecidingCheck(before, false);
   if (failure === undefined) return { directory, record };
-  const replays = {
-    runs: reruns.length,
-    same: reruns.filter((failed) => failed.includes(failure.kind)).length,
-  };
+  const same = reruns.filter((failed) => failed.includes(failure.kind)).length;
+  const replays = { runs: reruns.length, same };
   const results = { ...before, ...(diagnosis && { diagnosis }), ...(reruns.length > 0 && { replays }) };
   const files = { ...loadRunRepro(directory, record), ...(await loadShrunkRun(directory, results)) };
   return await writeReports(directory, { ...record, results, ...files });

@@ -35,8 +35,10 @@ export function createApplicationTarget(
   const example = findExampleFile(project);
   const variables = example === undefined ? [] : parseVariables(readProjectFile(project, example));
   const detected = planEnvironment(packages, variables);
+  const hasDatabase = detected.databases.size > 0;
   // If no database is detected, assume PostgreSQL. Replacing it is easier for the user than adding one.
-  const environment = detected.databases.size > 0 ? detected : planEnvironment(['pg'], variables);
+  const environment = hasDatabase ? detected : planEnvironment(['pg'], variables);
+  // The names that the generated `env` function uses: databases, the mock and the secret.
   const reads = new Set(environment.settings.flatMap((setting) => setting.reads ?? []));
   const imports = [
     'app',
@@ -45,19 +47,14 @@ export function createApplicationTarget(
     ...environment.databases.keys(),
   ];
   const procfile = existsSync(join(project, 'Procfile')) ? readProjectFile(project, 'Procfile') : '';
+  const usedServices = [...reads].filter((read) => read !== SECRET);
   const system = [
-    ...(detected.databases.size > 0
-      ? []
-      : ['// TODO: init found no PostgreSQL, MySQL or Redis. Name your database.']),
+    ...(hasDatabase ? [] : ['// TODO: init found no PostgreSQL, MySQL or Redis. Name your database.']),
     ...formatUses(environment, reads.has(MOCK)),
     ...formatMigration(findMigration(scripts, packages, manager), manager),
     ...formatCommand(scripts, manager),
     ...formatWorkers(findWorkers(scripts, procfile, manager)),
-    ...formatEnvironment(
-      environment,
-      [...reads].filter((read) => read !== SECRET),
-      example,
-    ),
+    ...formatEnvironment(environment, usedServices, example),
     "// setup: ({ user }) => user('ann').post('/login', { name: 'ann', password: 'secret' }),",
   ];
   const secret = `// Stands for every secret.\nconst ${SECRET} = '0123456789abcdef'.repeat(4);\n\n`;
@@ -144,26 +141,21 @@ function formatWorkers(workers: ReadonlyMap<string, readonly string[] | undefine
 
 function formatEnvironment(
   { settings }: Environment,
-  reads: readonly string[],
+  services: readonly string[],
   example: string | undefined,
 ): string[] {
   const lines = settings.map(
     ({ name, code, todo }) => `${toKey(name)}: ${code},${todo === undefined ? '' : ` // TODO: ${todo}`}`,
   );
+  const stop =
+    "...todo('check that the application gets all its addresses from here, and delete this line'),";
   return [
     example === undefined
       ? '// The project has no .env.example. Add the variables that the application reads.'
       : `// The variables of ${example}, without its addresses and secrets.`,
     '// Tests write and migrate. Set every address and key here: the application may take a missing one from your',
     '// .env or its own configuration, and reach a real service. Neither those nor its scripts may override these.',
-    ...formatBlock(
-      `env: ({ ${reads.toSorted().join(', ')} }) => ({`,
-      [
-        "...todo('check that the application gets all its addresses from here, and delete this line'),",
-        ...lines,
-      ],
-      '}),',
-    ),
+    ...formatBlock(`env: ({ ${services.toSorted().join(', ')} }) => ({`, [stop, ...lines], '}),'),
   ];
 }
 

@@ -61,13 +61,13 @@ function ignoreStore(project: string): Outcome {
   const lines = ['node_modules', ...(isStoreTracked ? [] : ['store'])]
     .filter(lacks)
     .map((name) => `/${name}/`);
-  const lineEnd = /[^\n]$/.test(existing ?? '') ? '\n' : '';
+  const missingLineEnd = /[^\n]$/.test(existing ?? '') ? '\n' : '';
   const warning = isStoreTracked
     ? 'git tracks files in store/, where splitbrain writes its results; ' +
       'choose a different directory with --out, and add it to .gitignore'
     : undefined;
   if (lines.length === 0) return { verb: 'kept', remark: warning };
-  appendFileSync(GITIGNORE, `${lineEnd}${lines.join('\n')}\n`);
+  appendFileSync(GITIGNORE, `${missingLineEnd}${lines.join('\n')}\n`);
   if (existing === undefined) return { verb: 'wrote', remark: warning };
   return { verb: 'added to', remark: warning ?? lines.join(' ') };
 }

@@ -54,7 +54,8 @@ export class Catalogue {
   readonly store: string;
   readonly #served: boolean;
   readonly #baseline: Catalogue | undefined;
-  readonly #cache = new Map<string, { readonly version: string; readonly run: ListedRun }>();
+  readonly #runsByPath = new Map<string, { readonly version: string; readonly run: ListedRun }>();
+  /** For each run, by the names of its failures. A changed run is a new object, so its descriptions expire with it. */
   readonly #descriptions = new WeakMap<ListedRun, Map<string, Promise<Partial<Telling>[]>>>();
   readonly #suites: StoredSuites;
 
@@ -77,6 +78,7 @@ export class Catalogue {
     const findAge = createAgeRule(runs, this.#baseline && this.#baseline.#readStore(progress).runs);
     const failures = [];
     for (const suite of suites) failures.push(...(await this.#listFailures(suite, findAge, progress)));
+    // Loose runs belong to no suite. Their failures count as earlier unless they have recurred since the last suite.
     const looseRuns = runs.filter(({ suite }) => suite === undefined);
     const runsAfterSuites = looseRuns.filter((run) => isLater(run, suites));
     const distinct = distinctFailures(looseRuns, findAge);
@@ -119,10 +121,8 @@ export class Catalogue {
       const run = directory === undefined ? undefined : findRun(directory);
       if (run === undefined) continue;
       progress?.(`explaining failure ${described.size + 1} of ${gate.findings.length}`);
-      const descriptions = await this.#describeFailures(
-        run,
-        findings.map(({ failure }) => failure),
-      );
+      const names = findings.map(({ failure }) => failure);
+      const descriptions = await this.#describeFailures(run, names);
       for (const [index, finding] of findings.entries()) described.set(finding, descriptions[index]);
     }
     return { ...gate, findings: retellFindings(gate.findings, described) };
@@ -156,7 +156,7 @@ export class Catalogue {
 
   #readStore(progress?: Progress): { runs: ListedRun[]; suites: ReadSuite[] } {
     const paths = new Set(listStore(this.store));
-    for (const path of this.#cache.keys()) if (!paths.has(path)) this.#cache.delete(path);
+    for (const path of this.#runsByPath.keys()) if (!paths.has(path)) this.#runsByPath.delete(path);
     const stored = [...paths].map((path, index) => {
       progress?.(`reading run ${index + 1} of ${paths.size}`);
       return this.#readRun(path);
@@ -184,11 +184,11 @@ export class Catalogue {
     const defaults = { path, target: basename(dirname(directory)), started: timeInName(path), families: [] };
     try {
       const version = readChangeStamp(directory);
-      const cached = this.#cache.get(path);
+      const cached = this.#runsByPath.get(path);
       // Always read a running run again: if its harness is killed, no file changes to show that.
       if (cached?.version === version && cached.run.state !== 'running') return cached.run;
       const run = { ...defaults, ...readFacts(directory, this.#served) };
-      this.#cache.set(path, { version, run });
+      this.#runsByPath.set(path, { version, run });
       return run;
     } catch (error) {
       const why = messageOf(error).replaceAll(directory + sep, '');
@@ -217,10 +217,8 @@ export class Catalogue {
 }
 
 function listFamilies(runs: readonly ListedRun[]): string[] {
-  return familiesOf(
-    runs,
-    faults.map(({ name }) => name),
-  );
+  const builtInFamilies = faults.map(({ name }) => name);
+  return familiesOf(runs, builtInFamilies);
 }
 
 function newestFirst(left: ListedRun, right: ListedRun): number {
@@ -238,13 +236,10 @@ function readChangeStamp(directory: string): string {
 function readFacts(directory: string, served: boolean): Facts {
   const entries = entriesOf(directory);
   const names = entries.map(({ name }) => name);
-  requireInside(
-    directory,
-    entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name),
-  );
-  if (names.includes(RUN_FILES.plan)) {
-    return readRunFacts(directory, served ? [...names, html.file] : names);
-  }
+  const links = entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name);
+  requireInside(directory, links);
+  // A server renders a missing report on request, so every run has one.
+  if (names.includes(RUN_FILES.plan)) return readRunFacts(directory, served ? [...names, html.file] : names);
   if (names.includes(RUN_FILES.repro)) return readReproFacts(directory);
   if (names.includes(RUN_FILES.history)) throw new UsageError(`${RUN_FILES.plan} is missing`);
   const report = names.find((name) => name.endsWith('.html'));
@@ -295,10 +290,8 @@ function readReproFacts(directory: string): Facts {
 function requireRunInside(directory: string): void {
   requireInside(directory, Object.values(RUN_FILES));
   const { nodes, spares = [] } = readPlan(directory);
-  requireInside(
-    directory,
-    [...nodes, ...spares].map((node) => join('nodes', node, 'node.log')),
-  );
+  const logs = [...nodes, ...spares].map((node) => join('nodes', node, 'node.log'));
+  requireInside(directory, logs);
   const shrunk = join(directory, RUN_FILES.shrunk);
   if (existsSync(join(shrunk, RUN_FILES.results))) requireRunInside(shrunk);
 }

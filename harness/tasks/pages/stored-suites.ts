@@ -1,7 +1,6 @@
 /**
- * Finds the suites in a store. A suite is the journals that a `gate.json` names, or else one journal alone: that of an
- * earlier suite, of `verify`, of `explore --shard`, or of a suite that is still running. Each is judged by the code
- * that gave its verdict. `gate.json` adds what no journal knows, such as a shard that tested the wrong commit.
+ * Finds the suites in a store, and judges them with the code that gave their verdicts. A suite is the set of journals
+ * that a `gate.json` names. Any other journal counts as a suite by itself, for example while it is being written.
  */
 import { lstatSync, readFileSync } from 'node:fs';
 import { join, posix, relative, sep } from 'node:path';
@@ -21,6 +20,7 @@ const UNFINISHED =
 const DIRECTORY_TIME_PRECISION_MS = 1000;
 
 const texts = z.array(z.string());
+/** `gate.json` adds what no journal knows, such as a shard that tested the wrong commit. */
 const verdictShape = z.object({
   valid: z.union([z.boolean(), z.literal('unknown')]),
   headline: z.string(),
@@ -42,16 +42,22 @@ interface SuiteFiles {
   readonly store: string;
   /** The oldest first. Empty if `merge` has found no shard. */
   readonly journals: readonly Journal[];
-  /** Undefined if all shards are judged. */
+  /** The one shard that the suite consists of. Undefined if it combines all shards. */
   readonly shard: number | undefined;
   readonly verdict?: Verdict;
   readonly started: string;
 }
 
+/** A value that stays valid until the change stamp of its inputs differs. */
+interface Cached<Value> {
+  readonly stamp: string;
+  readonly value: Value;
+}
+
 export class StoredSuites {
   readonly #store: string;
-  #files = new Map<string, { readonly version: string; readonly journal: Journal | undefined }>();
-  #judged: { readonly version: string; readonly suites: readonly StoredSuite[] } | undefined;
+  #journalsByFile = new Map<string, Cached<Journal | undefined>>();
+  #suites: Cached<readonly StoredSuite[]> | undefined;
 
   constructor(store: string) {
     this.#store = store;
@@ -60,39 +66,32 @@ export class StoredSuites {
   /** The suites, the newest first, and those of the store's directories that no suite has made. */
   read(stored: readonly ListedRun[]): { suites: readonly StoredSuite[]; others: ListedRun[] } {
     const journals = this.#readJournals();
-    const isFromSuite = journals.map((journal) => createOwnerTest(journal, this.#relativePath(journal)));
-    const { suite = [], others = [] } = Object.groupBy(stored, (run) =>
-      isFromSuite.some((test) => test(run)) ? 'suite' : 'others',
-    );
-    const paths = new Set(suite.map(({ path }) => path));
-    const verdicts = [...new Set(journals.map(({ store }) => join(store, GATE_FILE)))].map(readChangeStamp);
-    // The suites are judged again only if a journal, a gate.json or the set of their directories has changed.
-    const version = JSON.stringify([
-      [...this.#files.values()].map((file) => file.version),
-      verdicts,
-      [...paths],
-    ]);
-    if (this.#judged?.version !== version) {
-      const present = journals.map((journal) =>
-        withoutDeleted(journal, (directory) => paths.has(posix.join(this.#relativePath(journal), directory))),
-      );
-      this.#judged = { version, suites: this.#judge(groupJournals(present)) };
+    const owners = journals.map((journal) => createOwnerTest(journal, this.#relativePath(journal)));
+    const suiteRuns = stored.filter((run) => owners.some((owns) => owns(run)));
+    const paths = new Set(suiteRuns.map(({ path }) => path));
+    const journalStamps = [...this.#journalsByFile.values()].map(({ stamp }) => stamp);
+    const gateFiles = new Set(journals.map(({ store }) => join(store, GATE_FILE)));
+    const stamp = JSON.stringify([journalStamps, [...gateFiles].map(readChangeStamp), [...paths]]);
+    if (this.#suites?.stamp !== stamp) {
+      const present = journals.map((journal) => withoutDeleted(journal, this.#relativePath(journal), paths));
+      this.#suites = { stamp, value: this.#judge(groupJournals(present)) };
     }
-    return { suites: this.#judged.suites, others };
+    return { suites: this.#suites.value, others: stored.filter(({ path }) => !paths.has(path)) };
   }
 
-  /** A journal whose header is damaged is left out. If `merge` has met it, `gate.json` says so. */
+  /** A journal whose header is damaged is left out. `merge` reports such a journal in `gate.json`. */
   #readJournals(): Journal[] {
-    const files = findJournals(this.#store).map((file) => {
-      const version = readChangeStamp(file);
-      const cached = this.#files.get(file);
-      return [
+    const current = new Map<string, Cached<Journal | undefined>>();
+    for (const file of findJournals(this.#store)) {
+      const stamp = readChangeStamp(file);
+      const cached = this.#journalsByFile.get(file);
+      current.set(
         file,
-        cached?.version === version ? cached : { version, journal: attempt(() => readJournal(file)) },
-      ] as const;
-    });
-    this.#files = new Map(files);
-    return files.flatMap(([, { journal }]) => journal ?? []);
+        cached?.stamp === stamp ? cached : { stamp, value: attempt(() => readJournal(file)) },
+      );
+    }
+    this.#journalsByFile = current;
+    return [...current.values()].flatMap(({ value }) => value ?? []);
   }
 
   #relativePath({ store }: Pick<Journal, 'store'>): string {
@@ -121,8 +120,8 @@ function readChangeStamp(file: string): string {
 }
 
 /**
- * Tests whether the journal's suite has made a directory. The journal does not name all of them: a suite may be stopped
- * while it stores the rerun of a failure, or may join that failure with another.
+ * Tests whether the journal's suite has made a directory. The journal does not name all of them, for example if the
+ * suite was stopped while it stored a rerun. So a run also counts if its seed, time and place fit the suite.
  */
 function createOwnerTest({ header, lines, end }: Journal, home: string): (run: ListedRun) => boolean {
   const named = new Set<string>();
@@ -133,20 +132,22 @@ function createOwnerTest({ header, lines, end }: Journal, home: string): (run: L
   }
   const startMs = Date.parse(header.started);
   return ({ path, seed = '' }) => {
-    // A rerun may have a seed such as `7-1`.
-    const isRerun = seeds.has(seed) || seeds.has(seed.replace(/(?:-\d+)+$/, ''));
     if (named.has(path)) return true;
-    if (!isRerun) return false;
+    // A rerun of the seed `7` may have a seed such as `7-1`.
+    if (!seeds.has(seed) && !seeds.has(seed.replace(/(?:-\d+)+$/, ''))) return false;
     const sinceMs = Date.parse(timeInName(path)) - startMs;
     const isDuringSuite = sinceMs > -DIRECTORY_TIME_PRECISION_MS && sinceMs <= (end?.elapsedMs ?? Infinity);
+    // The path of a run is <home>/<target>/<run>.
     return isDuringSuite && posix.join(path, '../..') === posix.normalize(home);
   };
 }
 
 /** The gate must not offer the report or the repro of a run that was deleted. */
-function withoutDeleted(journal: Journal, isPresent: (directory: string) => boolean): Journal {
+function withoutDeleted(journal: Journal, home: string, presentPaths: ReadonlySet<string>): Journal {
   const lines = journal.lines.flatMap((line): Line | [] => {
-    if (line.line === 'base' || line.directory === undefined || isPresent(line.directory)) return line;
+    if (line.line === 'base' || line.directory === undefined) return line;
+    if (presentPaths.has(posix.join(home, line.directory))) return line;
+    // A `kept` line only announces a directory. Other lines have a verdict, which must still count.
     return line.line === 'kept' ? [] : { ...line, directory: undefined };
   });
   return { ...journal, lines };
@@ -157,27 +158,17 @@ function groupJournals(journals: readonly Journal[]): SuiteFiles[] {
   const oldestFirst = journals.toSorted((left, right) =>
     left.header.started.localeCompare(right.header.started),
   );
-  const judged = [...Map.groupBy(oldestFirst, ({ store }) => store)].flatMap(
-    ([store, inStore]): SuiteFiles | [] => {
-      const file = join(store, GATE_FILE);
-      const stats = lstatSync(file, { throwIfNoEntry: false });
-      const text = stats?.isFile() ? attempt(() => readFileSync(file, 'utf8')) : undefined;
-      const verdict = verdictShape.safeParse(tryParseJson(text ?? '')).data;
-      if (stats === undefined || verdict === undefined) return [];
-      const matched = matchJournals(verdict, inStore);
-      const started = matched.journals.at(-1)?.header.started ?? stats.mtime.toISOString();
-      return { store, verdict, started, ...matched };
-    },
-  );
-  // Merged suites have no shard and come first, so that their journals do not also count as suites of their own.
-  const merged = judged.toSorted((left, right) => (left.shard ?? 0) - (right.shard ?? 0));
+  const withVerdict = [...Map.groupBy(oldestFirst, ({ store }) => store)]
+    .flatMap(([store, inStore]) => readGateFile(store, inStore) ?? [])
+    // Merged suites have no shard and come first, so that the suites of their shards are dropped as copies.
+    .toSorted((left, right) => (left.shard ?? 0) - (right.shard ?? 0));
   const singleJournals = oldestFirst.map((journal) => {
     const { store, header } = journal;
     return { store, journals: [journal], shard: header.shard.index, started: header.started };
   });
   const seenIds = new Set<string>();
   const suites: SuiteFiles[] = [];
-  for (const suite of [...merged, ...singleJournals]) {
+  for (const suite of [...withVerdict, ...singleJournals]) {
     const ids = suite.journals.map(({ header }) => header.id);
     const isCopy = ids.length > 0 && ids.every((id) => seenIds.has(id));
     if (!isCopy) suites.push(suite);
@@ -186,29 +177,41 @@ function groupJournals(journals: readonly Journal[]): SuiteFiles[] {
   return suites;
 }
 
-function matchJournals(
-  verdict: Verdict,
+/** The suite that the store's `gate.json` describes. Undefined if that file is missing or damaged. */
+function readGateFile(store: string, oldestFirst: readonly Journal[]): SuiteFiles | undefined {
+  const file = join(store, GATE_FILE);
+  const stats = lstatSync(file, { throwIfNoEntry: false });
+  if (!stats?.isFile()) return undefined;
+  const verdict = verdictShape.safeParse(attempt(() => tryParseJson(readFileSync(file, 'utf8')))).data;
+  if (verdict === undefined) return undefined;
+  const { journals: ids, shard } = verdict;
+  const matched =
+    ids === undefined
+      ? inferJournals(verdict, oldestFirst)
+      : { shard, journals: oldestFirst.filter(({ header }) => ids.includes(header.id)) };
+  const started = matched.journals.at(-1)?.header.started ?? stats.mtime.toISOString();
+  return { store, verdict, started, ...matched };
+}
+
+/** The `gate.json` of 0.5.0 and before names only seeds. Its journals are those of the latest plan with these seeds. */
+function inferJournals(
+  { shard, seeds, problems }: Verdict,
   oldestFirst: readonly Journal[],
 ): Pick<SuiteFiles, 'journals' | 'shard'> {
-  const { journals: ids, shard, seeds, problems } = verdict;
-  if (ids !== undefined)
-    return { shard, journals: oldestFirst.filter(({ header }) => ids.includes(header.id)) };
-  // The gate.json of 0.5.0 and before names neither its journals nor its shard.
   const seeded = oldestFirst.filter(({ header }) => seeds.includes(header.seed));
-  const ofLastPlan = seeded.filter(
-    ({ header }) => identityOf(header) === identityOf(seeded[seeded.length - 1].header),
-  );
-  const shards = new Set(ofLastPlan.map(({ header }) => header.shard.index));
-  const isOneShard = shards.size === 1 && problems.length === 0;
-  return isOneShard
-    ? { shard: [...shards][0], journals: ofLastPlan.slice(-1) }
-    : { shard, journals: ofLastPlan };
+  const latest = seeded.at(-1);
+  if (latest === undefined) return { shard, journals: [] };
+  const journals = seeded.filter(({ header }) => identityOf(header) === identityOf(latest.header));
+  const { index } = latest.header.shard;
+  // A merge that had found only one of several shards would list the others as problems.
+  const isOneShard = problems.length === 0 && journals.every(({ header }) => header.shard.index === index);
+  return isOneShard ? { shard: index, journals: [latest] } : { shard, journals };
 }
 
 function judgeSuiteFiles({ store, journals, shard, verdict }: SuiteFiles): Judgement {
   const joined = joinAttempts(journals, { shard });
-  const problems =
-    verdict?.problems ?? (joined.completeAttempts.length === 0 ? [UNFINISHED] : joined.problems);
+  const hasFinishedShard = joined.completeAttempts.length > 0;
+  const problems = verdict?.problems ?? (hasFinishedShard ? joined.problems : [UNFINISHED]);
   const judgement = judgeJournals({ ...joined, problems }, store, { shard });
   const { valid, headline, notes } = verdict ?? judgement.gate;
   return { ...judgement, gate: { ...judgement.gate, valid, headline, notes } };
@@ -221,6 +224,7 @@ function nameSuite({ journals }: SuiteFiles): string {
   return `Suite ${config}${profile === undefined ? '' : `, profile ${profile}`}`;
 }
 
+/** A later run of a suite replaces an earlier one in the same store, unless the two are different shards. */
 function supersedes(later: SuiteFiles, earlier: SuiteFiles): boolean {
   const isOneOfShards =
     later.shard !== undefined && later.journals.some(({ header }) => header.shard.count > 1);

@@ -54,7 +54,7 @@ export interface PreparedExploration extends PlannedSearch {
 
 export const DEFAULT_BUDGET = '60s';
 /** Default time for shrinking one failure, and the least time for all of them, however short the search is. */
-const SHRINK_MS = { each: 60_000, least: 10_000 } as const;
+const SHRINK_MS = { each: 60_000, allMin: 10_000 } as const;
 /** Defaults on real clusters. Shrinking gets what the search has left of the budget, or the least time. */
 export const REAL_SEARCH = { budget: '5m', shrinkMsMin: 30_000 } as const;
 const SIMULATOR_ONLY = ['sim', 'coverage', 'shard'] as const;
@@ -71,7 +71,8 @@ export async function prepareExploration(
   if (flags.coverage !== undefined) assertSeesNodes('--coverage:', subject.runtime);
   const shard = parseShard(flags.shard);
   const search = applyKeepGoingAndKnownFailures(planSearch(subject, flags), flags);
-  const seeds = parseSeeds(flags.seeds, search.strategy.cycleLength);
+  const { cycleLength } = search.strategy;
+  const seeds = parseSeeds(flags.seeds, cycleLength);
   const { first: firstSeed, count: runs } = splitSeeds(seeds, shard);
   const drawRun = (run: number): Scenario => search.strategy.draw(String(seeds.first + run));
   // Emulated nodes can take more than a minute to start.
@@ -81,15 +82,12 @@ export async function prepareExploration(
   prepareOutDirectory(flags.out);
   return {
     ...search,
-    requirements: dropUnplannedAttack(
-      search.requirements,
-      drawRun,
-      seeds.count ?? search.strategy.cycleLength,
-    ),
+    requirements: dropUnplannedAttack(search.requirements, drawRun, seeds.count ?? cycleLength),
     flags,
     shard,
     firstSeed,
     runs,
+    // A fixed number of runs has no time limit, unless the user gives one.
     budgetMs: runs === undefined || flags.budget !== undefined ? budgetMs : undefined,
     jobs: isReal ? 1 : parseJobs(flags.jobs),
     shrinking: planShrinking(flags, budgetMs, subject),
@@ -162,7 +160,7 @@ function planShrinking(
     return { eachMs: duration('--shrink-budget', shrinkBudget), allMs: Infinity };
   if (!runtime.simulates) return { eachMs: Infinity, allMs: budgetMs };
   if (runtime.isOpaque) return { eachMs: Infinity, allMs: GUEST_SHRINK_MS };
-  return { eachMs: SHRINK_MS.each, allMs: Math.max(SHRINK_MS.least, budgetMs) };
+  return { eachMs: SHRINK_MS.each, allMs: Math.max(SHRINK_MS.allMin, budgetMs) };
 }
 
 interface Seeds {
@@ -190,7 +188,7 @@ function parseSeeds(text: string | undefined, cycleLength: number): Seeds {
   if (text === undefined) return { first: 1 + cycleLength * randomInt(Math.floor(SEEDS_MAX / cycleLength)) };
   const range = /^(?:(\d{1,15})\.\.)?(\d{1,15})$/.exec(text);
   const first = Number(range?.at(1) ?? 1);
-  const count = Number(range?.at(2)) - first + 1;
+  const count = range === null ? 0 : Number(range[2]) - first + 1;
   if (count >= 1) return { first, count };
   throw new UsageError(
     `--seeds: expected a number of runs, such as 2000, or a range of seeds, such as 100..199, got "${text}"`,

@@ -114,6 +114,7 @@ function createTriage({ testbed, budgetMs, jobs, watch, flags, realRuns }: Searc
   return new Triage({
     families: testbed.families,
     isReal: realRuns !== undefined,
+    // The triage counts the time of all workers together.
     budgetMs: budgetMs && budgetMs * jobs,
     announce: (line) =>
       printsFindings ? void process.stderr.write(`· ${printable(line)}\n`) : watch.observer.phase(line),

@@ -46,11 +46,14 @@ export async function startServer(
     throw new UsageError(`${store} is a single run; pass the results directory that contains it`);
   const catalogue = new Catalogue(store, { baseline, served: true });
   await catalogue.suite(createProgressPrinter());
-  let checkUser: ReturnType<typeof createUserCheck> | undefined = createUserCheck();
+  const checkUser = createUserCheck();
+  // The check stays on until the server listens, because only its address shows whether all clients are local.
+  let checksUser = true;
   const app = new Hono<{ Bindings: HttpBindings }>();
   app.use(async (context, next) => {
     for (const [name, value] of Object.entries(SAFE_HEADERS)) context.header(name, value);
-    const refusal = checkUser?.(context.env.incoming.socket) ?? checkRequest(context.req.raw, host);
+    const userRefusal = checksUser ? checkUser(context.env.incoming.socket) : undefined;
+    const refusal = userRefusal ?? checkRequest(context.req.raw, host);
     return refusal === undefined ? next() : context.text(refusal, 403);
   });
   app.get('/', (context) => serveLive(context, async () => suiteView(await catalogue.suite(), true)));
@@ -83,7 +86,7 @@ export async function startServer(
     );
   });
   // The kernel knows the user of a client only if the client is on this machine.
-  if (!isLoopback((server.address() as AddressInfo).address) || !canIdentifyClients()) checkUser = undefined;
+  checksUser = isLoopback((server.address() as AddressInfo).address) && canIdentifyClients();
   return server;
 }
 
@@ -141,11 +144,8 @@ function serveRun(context: Context, catalogue: Catalogue): Promise<Response> {
   return serveLive(context, async () => {
     const run = catalogue.find(path);
     if (run === undefined) return goneView(path);
-    return runView(
-      run,
-      listVisibleFiles(directory),
-      run.state === 'running' ? await progress.read() : undefined,
-    );
+    const files = listVisibleFiles(directory);
+    return runView(run, files, run.state === 'running' ? await progress.read() : undefined);
   });
 }
 

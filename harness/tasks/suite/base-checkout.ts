@@ -82,6 +82,7 @@ function linkPackages(directory: string, root: string, copy: string): void {
     else if (existsSync(join(root, path))) {
       const real = realpathSync(join(root, path));
       const isWorkspace = isInside(root, real) && !INSTALLED_PACKAGE.test(relative(root, real));
+      // A package of the workspace is part of the change, so its link must lead to the base's version.
       symlinkSync(isWorkspace ? join(copy, relative(root, real)) : real, join(copy, path));
     }
   }
@@ -101,10 +102,8 @@ export async function launchOnBase(
   const launched = await launch(words, { ...launching, env: { [LOADED_FILES]: list } });
   const loaded = [...new Set(existsSync(list) ? readFileSync(list, 'utf8').trimEnd().split('\n') : [])];
   const fromWorkingTree = loaded.filter((path) => isInside(base.root, path) && !isInside(scratch, path));
-  const projectFile = findProjectCode(
-    fromWorkingTree.map((path) => relative(base.root, path)),
-    base,
-  );
+  const relativePaths = fromWorkingTree.map((path) => relative(base.root, path));
+  const projectFile = findProjectCode(relativePaths, base);
   if (projectFile !== undefined) {
     const remedy = base.setup === undefined ? suggestSetup(base) : 'let baseSetup install or build that file';
     throw new HarnessError(
@@ -127,8 +126,10 @@ function findProjectCode(paths: readonly string[], base: Base): string | undefin
   const projectPackageIds = new Set(manifests.map(readPackageId));
   return paths.find((path) => {
     const installed = INSTALLED_PACKAGE.exec(path);
-    if (installed === null || installed[1].startsWith('.')) return true;
-    const id = readPackageId(join(base.root, installed[0], 'package.json'));
+    if (installed === null) return true;
+    const [directory, name] = installed;
+    if (name.startsWith('.')) return true;
+    const id = readPackageId(join(base.root, directory, 'package.json'));
     return id !== undefined && projectPackageIds.has(id);
   });
 }

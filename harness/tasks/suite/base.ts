@@ -46,6 +46,10 @@ const ATTEMPTS_PER_REAL_RUN = 3;
 /** The most runs of an entry, in all shards together, that measure the shares of its known failures on the base. */
 const SAMPLE_MAX = { sim: 50, real: 10 };
 
+function pickLimit(limits: { sim: number; real: number }, runtime: string): number {
+  return runtime === SIM ? limits.sim : limits.real;
+}
+
 interface BaseRequest {
   readonly base: BaseSettings;
   readonly inBase: InBase;
@@ -55,10 +59,11 @@ interface BaseRequest {
   readonly signal: AbortSignal;
 }
 
+/** How many runs were tried, how many had the same failure, all failures seen, and why this may be unreliable. */
 type BaseOutcome = Pick<BaseLine, 'tried' | 'same' | 'seen' | 'doubt'>;
 
 interface BaseRun {
-  /** Absent if the run has ended its process. */
+  /** Undefined if the run crashed or hung its process. */
   readonly results: RunResults | undefined;
   readonly failures: string[];
 }
@@ -75,6 +80,7 @@ export async function tryOnBase(
   );
   const { signal } = watch;
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-base-')));
+  // The base is checked out at its first use. If that fails, each attempt records the error in the journal.
   let prepared: Promise<InBase> | undefined;
   const prepare = async (): Promise<BaseRequest> => {
     const inBase = await (prepared ??= prepareBase(base, scratch, signal));
@@ -138,14 +144,16 @@ function mayShowRise({ shard }: ShardPlan, share: Tally, base: Tally): boolean {
 }
 
 function planSamples(header: ShardPlan, runs: readonly RunLine[]): Sample[] {
+  // A known failure that may occur in every run has no limit to compare.
   const limitedShares = measureShares(header, runs).filter(({ known }) => header.known[known].maxShare !== 1);
   return [...Map.groupBy(limitedShares, ({ entry }) => entry)].flatMap(([entry, entryShares]) => {
     const { kind, runtime } = header.entries[entry];
     const seeds = runs
       .filter((run) => run.entry === entry)
       .sort((left, right) => left.run - right.run)
-      .slice(0, Math.ceil(SAMPLE_MAX[runtime === 'sim' ? 'sim' : 'real'] / header.shard.count))
+      .slice(0, Math.ceil(pickLimit(SAMPLE_MAX, runtime) / header.shard.count))
       .map(({ seed }) => seed);
+    // A share needs no sample if it would not count as risen even against a base without any failure.
     const shares = entryShares.filter((share) =>
       mayShowRise(header, share, { failed: 0, runs: seeds.length }),
     );
@@ -159,32 +167,37 @@ async function countKnownFailures(
   header: ShardPlan,
   request: BaseRequest,
 ): Promise<BaseOutcome[]> {
-  const counted: Pick<RunLine, 'failures' | 'faultKinds'>[] = [];
+  const counted: SampledRun[] = [];
   const countFailed = ({ known }: KnownShare): number =>
     counted.filter((run) => header.known[known].failures.some((name) => hasFailure(run, name))).length;
   const isUndecided = (share: KnownShare): boolean =>
     mayShowRise(header, share, { failed: countFailed(share), runs: seeds.length });
   const parallelRuns = countParallelRuns(entry, request);
   for (let at = 0; at < seeds.length && shares.some(isUndecided); at += parallelRuns) {
-    const runs = await Promise.all(
-      seeds.slice(at, at + parallelRuns).map(async (seed) => {
-        const scenario = entry.createScenario?.(seed);
-        const words = scenario
-          ? writeBaseReplay(scenario, inSimulator(entry.about), request)
-          : entry.words(seed);
-        const { results, failures } = await runOnBase(entry, words, request);
-        // A run that ended its process has confirmed no fault.
-        const faultKinds = results ? confirmedKinds(results.faults) : scenario && listPlannedKinds(scenario);
-        const isKnown = failures.some((name) => isKnownFailure(entry.known ?? [], name, faultKinds));
-        // Another bug may have ended a run before the known failure could occur, so such a run does not count.
-        return isKnown || results?.valid === true ? [{ failures, faultKinds: faultKinds?.slice() }] : [];
-      }),
-    );
-    counted.push(...runs.flat());
+    const batch = seeds.slice(at, at + parallelRuns);
+    const runs = await Promise.all(batch.map((seed) => sampleRun(entry, seed, request)));
+    counted.push(...runs.filter((run) => run !== undefined));
   }
   if (counted.length === 0) throw new HarnessError('all its runs were unknown, or failed in another way');
   const doubt = explainUnreliableBase(entry, request.base);
   return shares.map((share) => ({ tried: counted.length, same: countFailed(share), seen: [], doubt }));
+}
+
+type SampledRun = Pick<RunLine, 'failures' | 'faultKinds'>;
+
+/** Undefined if the run does not count: it was unknown, or another bug may have ended it before the known failure. */
+async function sampleRun(
+  entry: PlannedEntry,
+  seed: string,
+  request: BaseRequest,
+): Promise<SampledRun | undefined> {
+  const scenario = entry.createScenario?.(seed);
+  const words = scenario ? writeBaseReplay(scenario, inSimulator(entry.about), request) : entry.words(seed);
+  const { results, failures } = await runOnBase(entry, words, request);
+  // A run that ended its process has confirmed no fault, so its planned faults are used.
+  const faultKinds = results ? confirmedKinds(results.faults) : scenario && listPlannedKinds(scenario);
+  const isKnown = failures.some((name) => isKnownFailure(entry.known ?? [], name, faultKinds));
+  return isKnown || results?.valid === true ? { failures, faultKinds: faultKinds?.slice() } : undefined;
 }
 
 function countParallelRuns({ about }: PlannedEntry, { jobs }: BaseRequest): number {
@@ -203,26 +216,17 @@ async function reproduceFailure(
   const onePerSymptom = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(
     ([first]) => first,
   );
-  const chosen = [...new Set([...onePerSymptom, ...runs])].slice(
-    0,
-    RUNS_PER_FAILURE_MAX[runtime === 'sim' ? 'sim' : 'real'],
-  );
+  const chosen = [...new Set([...onePerSymptom, ...runs])].slice(0, pickLimit(RUNS_PER_FAILURE_MAX, runtime));
   const wanted = readFinding(failedRuns[0], failure);
   const parallelRuns = countParallelRuns(entry, request);
   const failuresByRun: string[][] = [];
-  for (let at = 0; at < chosen.length; at += parallelRuns)
-    failuresByRun.push(
-      ...(await Promise.all(
-        chosen.slice(at, at + parallelRuns).map((run) => repeatRun(entry, run, wanted, request)),
-      )),
-    );
+  for (let at = 0; at < chosen.length; at += parallelRuns) {
+    const repeats = chosen.slice(at, at + parallelRuns).map((run) => repeatRun(entry, run, wanted, request));
+    failuresByRun.push(...(await Promise.all(repeats)));
+  }
   const same = failuresByRun.filter((kinds) => includesFinding(kinds, wanted)).length;
-  return {
-    tried: chosen.length,
-    same,
-    seen: [...new Set(failuresByRun.flat())],
-    doubt: explainUnreliableBase(entry, request.base),
-  };
+  const seen = [...new Set(failuresByRun.flat())];
+  return { tried: chosen.length, same, seen, doubt: explainUnreliableBase(entry, request.base) };
 }
 
 function includesFinding(names: readonly string[], finding: Finding): boolean {
@@ -260,12 +264,8 @@ async function runOnBase(entry: PlannedEntry, words: string[], request: BaseRequ
   if (isPath(target) && inBase(target) === undefined)
     throw new HarnessError(`the base commit does not contain ${target}`);
   // If splitbrain is among the project's own files, the base must run its own copy.
-  const launchOptions = {
-    store: join(scratch, 'store'),
-    known: entry.known,
-    signal,
-    launcher: inBase(LAUNCHER) ?? LAUNCHER,
-  };
+  const launcher = inBase(LAUNCHER) ?? LAUNCHER;
+  const launchOptions = { store: join(scratch, 'store'), known: entry.known, signal, launcher };
   const cwd = inBase('.');
   if (cwd === undefined) throw new HarnessError('the base commit does not contain the working directory');
   signal.throwIfAborted();
@@ -285,6 +285,7 @@ function listRepeatCommands(
   if (entry.createScenario === undefined)
     return Array.from({ length: ATTEMPTS_PER_REAL_RUN }, () => entry.words(seed));
   const planned = entry.createScenario(seed);
+  // A search for races is narrowed to the pairs of requests that failed.
   const narrowed = findRunKind(planned).narrowForBase?.(planned, findings?.[failures[0]].pairs ?? []);
   if (narrowed !== undefined) return [writeBaseReplay(narrowed, entry.about, request)];
   const file = directory === undefined ? undefined : join(request.store, directory, RUN_FILES.repro);

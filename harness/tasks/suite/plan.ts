@@ -1,7 +1,4 @@
-/**
- * From a configuration to the plan of one shard: which entries, which of their runs, and with which seeds. Everything
- * is checked here, before anything starts.
- */
+/** Plans one shard of a suite: its entries, their runs and their seeds. Invalid options fail here, before any run. */
 import { createHash, randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -10,7 +7,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { fromHere } from '../../base/shell.ts';
-import { entriesOf as filesIn } from '../../store/list.ts';
+import { entriesOf as listDirectory } from '../../store/list.ts';
 import { DEFAULT_PROFILE, type Place, requireProfile } from '../../suite/config-shape.ts';
 import type { Profile, SuiteConfig } from '../../suite/config.ts';
 import { entriesOf } from '../../suite/entries.ts';
@@ -46,7 +43,7 @@ export interface Selection {
   readonly profile?: string | undefined;
   readonly grep?: RegExp | undefined;
   readonly runtime?: string | undefined;
-  /** Selects entries by name. If an entry's list has seeds, only those seeds are run. */
+  /** The names of the entries to run, each with the seeds to repeat. Without seeds, the whole entry runs. */
   readonly only?: ReadonlyMap<string, readonly string[]> | undefined;
   readonly seed?: string | undefined;
   readonly budget?: string | undefined;
@@ -68,9 +65,11 @@ interface Candidate {
   readonly plan: (seed: string, shard: Shard) => Promise<PlannedEntry>;
 }
 
-const DURATIONS = 'splitbrain.durations.json';
+const DURATIONS_FILE = 'splitbrain.durations.json';
 /** Estimated number of runs until a variant is caught. */
 const RUNS_TO_CATCH = 5;
+/** `keep` ends the name of a regression with a short hash. */
+const KEPT_FILE = /-[\da-f]{6}\.json$/;
 
 export function regressionsDirectory({ config, home }: Pick<SuiteSource, 'config' | 'home'>): string {
   return resolve(home, config.regressions ?? 'regressions');
@@ -80,7 +79,7 @@ export function digest(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 }
 
-/** What shards must agree on for their coverage and assertions to add up. Paths may differ between machines. */
+/** What shards must agree on for their coverage to add up. It omits paths, which may differ between machines. */
 export function coverageIdentity({ required, points }: JournalEntry): unknown[] {
   return [required, points?.map((file) => file.points)].filter((part) => part !== undefined);
 }
@@ -102,11 +101,10 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   requireRegressionsFolder(source);
   const candidates = [...listRegressions(source), ...listTests(source, profile, settings)];
   const revision = revisionAt(home);
-  const seeds = chooseSeed(selection.seed ?? findSharedSeed(source), settings, revision, candidates);
-  const { keepGoing = false } = settings;
-  // In a search that keeps going, a run depends on the findings before it, so its seed alone does not repeat it.
-  const only = keepGoing && selection.only ? withAllSeeds(selection.only) : selection.only;
-  const chosen = await selectEntries(candidates, { ...selection, only }, seeds.seed);
+  const givenSeed = selection.seed ?? findSharedSeed(source);
+  const { seed, seedFrom } = chooseSeed(givenSeed, settings, revision, candidates);
+  const { keepGoing = false, oldFailures = 'block' } = settings;
+  const chosen = await selectEntries(candidates, selection, { seed, keepGoing });
   if (chosen.length === 0) throw new UsageError(explainEmptySelection(candidates, profile));
   const work = chosen.map(({ entry }) => estimateWork(entry, durations));
   const shares = sharesOf(work, shard);
@@ -115,66 +113,69 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     name: entry.about.name,
     kind: entry.about.kind,
     share: shares[index],
-    // For runs that must stay together, the cost is their total, and not the time of one run.
+    // The queue needs the time of one run. `costMs` may have been measured, but is a total if the runs stay together.
     runMs: work[index].together === undefined ? work[index].costMs : entry.runMs,
     isExclusive: isExclusive(entry),
   }));
-  const rules = { oldFailures: settings.oldFailures ?? 'block', known: matchKnownFailures(source, entries) };
+  const known = matchKnownFailures(source, entries);
   const warnings = checkKnownFaults(source, entries[0]);
-  const mayBeOld = selection.hasBase === true && rules.oldFailures === 'report';
+  const excusesOldFailures = selection.hasBase === true && oldFailures === 'report';
+  // `merge` combines only shards whose digests are equal, so this lists everything that they must agree on.
+  const planDigest = digest([
+    version(),
+    { oldFailures, known },
+    work,
+    chosen.map(({ content }) => content),
+    ...entries.flatMap(({ about }) => coverageIdentity(about)),
+    ...(keepGoing ? ['keepGoing'] : []),
+  ]);
   return {
-    entries: entries.map((entry, index) => withKnown(entry, index, rules.known, mayBeOld)),
+    entries: entries.map((entry, index) => withKnown(entry, index, known, excusesOldFailures)),
     header: {
       shard,
-      // `merge` combines only shards whose digests are equal.
-      plan: digest([
-        version(),
-        rules,
-        work,
-        chosen.map(({ content }) => content),
-        ...entries.flatMap(({ about }) => coverageIdentity(about)),
-        ...(keepGoing ? ['keepGoing'] : []),
-      ]),
+      plan: planDigest,
       config: file && fromHere(resolve(file)),
       profile: profile === DEFAULT_PROFILE ? undefined : profile,
       checkout: revision.checkout,
-      ...seeds,
+      seed,
+      seedFrom,
       budgetMs,
       leftOut: candidates.length - chosen.length,
-      ...rules,
+      oldFailures,
+      known,
       warnings: warnings.length === 0 ? undefined : warnings,
       entries: entries.map(({ about, share }) => ({ ...about, share: share.count })),
     },
   };
 }
 
-function withAllSeeds(only: NonNullable<Selection['only']>): Selection['only'] {
-  return new Map([...only.keys()].map((name) => [name, []]));
-}
-
 function listRegressions(source: SuiteSource): Candidate[] {
+  if (source.file === undefined) return [];
   const directory = regressionsDirectory(source);
-  return (source.file === undefined ? [] : findRegressions(directory)).map((path) => {
+  return findRegressions(directory).map((path) => {
     const file = join(directory, path);
     const name = `regression ${path}`;
     return { name, content: [name, readSource(file)], plan: () => planRegression(file, name) };
   });
 }
 
-/** The default folder is missing until the first `keep`. That is a mistake only if a similar folder has kept files. */
+/**
+ * A misspelt folder would silently skip all regressions. But the default folder does not exist until the first `keep`,
+ * so it may be missing unless a folder with a similar name holds regressions.
+ */
 function requireRegressionsFolder(source: SuiteSource): void {
   const directory = regressionsDirectory(source);
   if (source.file === undefined || existsSync(directory)) return;
-  let missing = directory;
-  while (!existsSync(dirname(missing))) missing = dirname(missing);
-  const parent = dirname(missing);
-  const name = basename(missing);
-  const similar = filesIn(parent).flatMap((entry) =>
-    entry.isDirectory() && didYouMean(name, [entry.name]) !== '' ? entry.name : [],
-  );
-  const hasKeptFiles = (folder: string): boolean =>
-    filesIn(join(parent, folder)).some((file) => /-[\da-f]{6}\.json$/.test(file.name));
-  if (source.config.regressions === undefined && !similar.some(hasKeptFiles)) return;
+  let firstMissing = directory;
+  while (!existsSync(dirname(firstMissing))) firstMissing = dirname(firstMissing);
+  const parent = dirname(firstMissing);
+  const name = basename(firstMissing);
+  const similar = listDirectory(parent)
+    .filter((entry) => entry.isDirectory() && didYouMean(name, [entry.name]) !== '')
+    .map((entry) => entry.name);
+  const holdsRegressions = (folder: string): boolean =>
+    listDirectory(join(parent, folder)).some((file) => KEPT_FILE.test(file.name));
+  if (source.config.regressions === undefined && !similar.some(holdsRegressions)) return;
   throw new UsageError(
     `${source.place(['regressions'])}: the folder ${fromHere(directory)} does not exist${didYouMean(name, similar)}, ` +
       'so no regression would run; correct the name, or create the folder with a file .gitkeep',
@@ -185,16 +186,16 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
   const indexByName = new Map<string, number>();
   return config.tests.flatMap((test, index) => {
     if (test.profiles?.includes(profile) === false) return [];
-    const at: Place = (path) => place(['tests', index, ...path]);
+    const placeInTest: Place = (path) => place(['tests', index, ...path]);
     return entriesOf(test, scale).map((entry) => {
       const { name, target, schedule = '', runs } = entry;
       if (indexByName.has(name))
         throw new UsageError(
-          `${at([])}: "${name}" is in tests[${String(indexByName.get(name))}] already; remove one, or give it a name`,
+          `${placeInTest([])}: "${name}" is in tests[${indexByName.get(name)}] already; remove one, or give it a name`,
         );
       if (runs > LIMITS.runs.most)
         throw new UsageError(
-          `${at(['runs'])}: runs multiplied by scale exceeds ${LIMITS.runs.most}; lower the scale`,
+          `${placeInTest(['runs'])}: runs multiplied by scale exceeds ${LIMITS.runs.most}; lower the scale`,
         );
       indexByName.set(name, index);
       const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
@@ -202,7 +203,7 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
         planByKind({ entry, test, home, suiteSeed, shards: count }).then(
           (planned) => withExpectedFailure(planned, entry.caughtBy),
           (error: unknown) => {
-            throw rewriteForFields(error, (field) => at([field]));
+            throw rewriteForFields(error, (field) => placeInTest([field]));
           },
         );
       return { name, content: [entry, files], plan };
@@ -213,16 +214,18 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
 async function selectEntries(
   candidates: readonly Candidate[],
   { grep, runtime, only, shard }: Selection,
-  seed: string,
+  { seed, keepGoing }: { readonly seed: string; readonly keepGoing: boolean },
 ): Promise<{ readonly entry: PlannedEntry; readonly content: unknown }[]> {
   const chosen = [];
   for (const { name, content, plan } of candidates) {
     if (grep?.test(name) === false || only?.has(name) === false) continue;
     const entry = await plan(seed, shard);
     if (runtime !== undefined && entry.about.runtime !== runtime) continue;
-    // All parts of an exhaustive search are repeated, because a change may move a pair into another part.
-    const repeatsSeeds = entry.about.kind === 'test' && !findRunTraits(entry.about).isExhaustive;
-    const seeds = repeatsSeeds ? (only?.get(name) ?? []) : [];
+    // Some entries can only be repeated whole. With `keepGoing`, a run depends on the findings before it. In an
+    // exhaustive search, a change of the code may move a pair of requests into another run.
+    const canRepeatSeeds =
+      !keepGoing && entry.about.kind === 'test' && !findRunTraits(entry.about).isExhaustive;
+    const seeds = canRepeatSeeds ? (only?.get(name) ?? []) : [];
     chosen.push({ entry: seeds.length === 0 ? entry : restrictToSeeds(entry, seeds), content });
   }
   return chosen;
@@ -230,20 +233,18 @@ async function selectEntries(
 
 /** A few seeds cannot meet the requirements of the whole entry, so only the faults that they plan stay required. */
 function restrictToSeeds(entry: PlannedEntry, seeds: readonly string[]): PlannedEntry {
-  const faultsBySeed = seeds.map((seed) => entry.createScenario && plannedFaults(entry.createScenario(seed)));
-  const mayBeMet = (requirement: string): boolean =>
-    faultsBySeed.some((faults) => faults === undefined || faults.has(requirement));
+  const { about, createScenario } = entry;
+  // Without a scenario, the faults of a seed are not known in advance.
+  const faultsBySeed = createScenario && seeds.map((seed) => plannedFaults(createScenario(seed)));
+  const requires = about.requires.filter(
+    (fault) => faultsBySeed?.some((faults) => faults.has(fault)) ?? true,
+  );
   return {
     ...entry,
     runs: seeds.length,
     isRepeat: true,
     seedAt: (run) => seeds[run],
-    about: {
-      ...entry.about,
-      requires: entry.about.requires.filter(mayBeMet),
-      required: undefined,
-      minRuns: undefined,
-    },
+    about: { ...about, requires, required: undefined, minRuns: undefined },
   };
 }
 
@@ -253,7 +254,7 @@ function explainEmptySelection(candidates: readonly Candidate[], profile: string
   return 'no test matches the filters, so nothing would be tested; --list without filters shows all tests';
 }
 
-/** If all tests set the same seed, as in a call of `verify`, no run would use a seed that the suite has chosen. */
+/** If all tests set the same seed, as in a call of `verify`, the suite reports that seed instead of an unused one. */
 function findSharedSeed({ config: { tests } }: SuiteSource): string | undefined {
   const seeds = new Set(tests.map(({ seed }) => seed?.toString()));
   return seeds.size === 1 ? [...seeds][0] : undefined;
@@ -278,11 +279,12 @@ function loadDurations(
   { durations }: Selection,
 ): ReadonlyMap<string, number> {
   if (durations !== undefined) return readDurations(durations);
-  const path = fromHere(resolve(home, config.durations ?? DURATIONS));
+  const path = fromHere(resolve(home, config.durations ?? DURATIONS_FILE));
   const hasDefaultFile = file !== undefined && existsSync(path);
   return config.durations !== undefined || hasDefaultFile ? readDurations(path) : new Map();
 }
 
+/** Tests on an already running cluster would disturb each other, so only one runs at a time. */
 function isExclusive({ about }: PlannedEntry): boolean {
   return about.runtime === 'running';
 }
@@ -299,6 +301,6 @@ function estimateWork(entry: PlannedEntry, durations: ReadonlyMap<string, number
     const costMs = measured ?? runMs * Math.min(runs, RUNS_TO_CATCH);
     return { runs, costMs, together: together ?? `caught ${about.name}` };
   }
-  // The cost is that of one run, unless the runs must stay together.
-  return { runs, costMs: (measured ?? runMs) * (together === undefined ? 1 : runs), together };
+  const oneRunMs = measured ?? runMs;
+  return { runs, costMs: together === undefined ? oneRunMs : oneRunMs * runs, together };
 }

@@ -40,15 +40,15 @@ const UNRUN_SEEDS_MAX = 500;
  */
 export class Simulators {
   readonly jobs: number;
-  readonly #pools = new Map<boolean, Evaluator>();
+  readonly #pools = new Map<'plain' | 'coverage', Evaluator>();
 
   constructor(jobs: number) {
     this.jobs = jobs;
   }
 
-  get(modules: TestbedModules, coverage = false): Evaluator {
-    const pool = this.#pools.get(coverage) ?? poolEvaluator(modules, { jobs: this.jobs, warm: 0, coverage });
-    this.#pools.set(coverage, pool);
+  get(modules: TestbedModules, { coverage = false } = {}): Evaluator {
+    const createPool = (): Evaluator => poolEvaluator(modules, { jobs: this.jobs, warm: 0, coverage });
+    const pool = this.#pools.getOrInsertComputed(coverage ? 'coverage' : 'plain', createPool);
     return {
       width: pool.width,
       evaluate: (scenario, extras) => pool.evaluate(scenario, { ...extras, modules }),
@@ -117,21 +117,7 @@ class ShardRun {
       await this.#prepareSimulators();
       await Promise.all(Array.from({ length: simulators.jobs }, () => this.#runWorker()));
       watch.observer.end();
-      // The triage of an entry stores its own examples, except for known failures, which it ignores.
-      const firstFailures = [...this.#firstFailures.values()].filter(
-        ({ entry, lead }) => !entry.isTriaged || lead.status === 'known',
-      );
-      await followUpFirstFailures(
-        firstFailures,
-        this.#journal,
-        ({ modules }) => simulators.get(modules),
-        watch,
-      );
-      for (const [entryIndex, triage] of this.#triages) {
-        const entry = this.#plan.entries[entryIndex];
-        const evaluator = simulators.get(entry.testbed.modules);
-        await journalFindings(triage, entryIndex, entry, this.#journal, { evaluator, watch });
-      }
+      await this.#followUpFailures();
       if (base !== undefined)
         await tryOnBase(base, this.#plan, this.#journal, { jobs: simulators.jobs, watch });
       if (!watch.signal.aborted) this.#journal.close(this.#queue.left, this.#listUnrunFaults());
@@ -139,6 +125,20 @@ class ShardRun {
     } finally {
       watch.signal.removeEventListener('abort', stop);
       watch.observer.end();
+    }
+  }
+
+  async #followUpFailures(): Promise<void> {
+    const { simulators, watch } = this.#context;
+    // The triage of an entry stores its own examples, except for known failures, which it ignores.
+    const untriaged = [...this.#firstFailures.values()].filter(
+      ({ entry, lead }) => !entry.isTriaged || lead.status === 'known',
+    );
+    await followUpFirstFailures(untriaged, this.#journal, ({ modules }) => simulators.get(modules), watch);
+    for (const [entryIndex, triage] of this.#triages) {
+      const entry = this.#plan.entries[entryIndex];
+      const evaluator = simulators.get(entry.testbed.modules);
+      await journalFindings(triage, entryIndex, entry, this.#journal, { evaluator, watch });
     }
   }
 
@@ -174,6 +174,7 @@ class ShardRun {
       const ms = Math.round(performance.now() - begun);
       const line = { line: 'run', ...queued, seed, ms, ...facts } as const;
       this.#journal.add(line);
+      if (line.valid === false && leadOf(this.#plan.header, line).status === 'failed') this.#failedRunCount++;
       this.#announce(line);
       this.#queue.end(queued, line.ms, this.#endsEntry(line));
       await this.#investigate(queued.entry);
@@ -209,19 +210,15 @@ class ShardRun {
     const scenario = drawn && (triage?.avoidKnownTriggers(drawn) ?? drawn);
     if (scenario === undefined || !isSimulator(entry.about.runtime))
       return this.#launchRun(entry, seed, scenario);
-    const evaluator = this.#context.simulators.get(
-      entry.testbed.modules,
-      entry.extras?.counted !== undefined,
-    );
+    const coverage = entry.extras?.counted !== undefined;
+    const evaluator = this.#context.simulators.get(entry.testbed.modules, { coverage });
     const outcome = await evaluator.evaluate(scenario, entry.extras);
     triage?.add(scenario, outcome);
     const facts = simulatedFacts(entry.about, scenario, outcome);
     const { failure } = outcome;
     if (failure === undefined) return facts;
-    return this.#saveFailure(
-      { entryIndex, seed, scenario, failure, hasAvoidedFaults: scenario !== drawn },
-      facts,
-    );
+    const hasAvoidedFaults = scenario !== drawn;
+    return this.#saveFailure({ entryIndex, seed, scenario, failure, hasAvoidedFaults }, facts);
   }
 
   async #launchRun(entry: PlannedEntry, seed: string, scenario: Scenario | undefined): Promise<RunFacts> {
@@ -255,9 +252,11 @@ class ShardRun {
     const { store } = this.#context;
     const entry = this.#plan.entries[entryIndex];
     const { about } = entry;
+    // Of a run's failures, the lead is the one by which the gate judges the run.
     const lead = leadOf(this.#plan.header, { entry: entryIndex, ...facts });
     // A regression's own seed is its best example, so it counts as a first failure even after a similar run has failed.
-    const key = `${entryIndex} ${lead.failure} ${String(seed === about.kept?.seed)}`;
+    const isKeptSeed = seed === about.kept?.seed;
+    const key = JSON.stringify([entryIndex, lead.failure, isKeptSeed]);
     const isFirst = entry.kind !== 'caught' && !this.#firstFailures.has(key);
     // The entry's command injects all faults of the seed, and stops at the first failure, even at a known one.
     const followsKnownFailure = lead.status !== 'known' && facts.failures?.length !== 1;
@@ -286,9 +285,8 @@ class ShardRun {
     if (line.valid !== false) return false;
     const { kind, failFast = false } = this.#plan.entries[line.entry];
     const { status } = leadOf(this.#plan.header, line);
-    return kind === 'caught'
-      ? status === 'caught'
-      : failFast && status === 'failed' && this.#context.base === undefined;
+    if (kind === 'caught') return status === 'caught';
+    return failFast && status === 'failed' && this.#context.base === undefined;
   }
 
   /** Names each kind of failure when it first shows. */
@@ -298,7 +296,6 @@ class ShardRun {
       if (line.trouble !== undefined) this.#say(`${name}: could not be run`);
       return;
     }
-    if (leadOf(this.#plan.header, line).status === 'failed') this.#failedRunCount++;
     for (const run of createSplitter()(line)) {
       const { failure, status } = leadOf(this.#plan.header, run);
       const words = printable(`${name}: ${status}: ${failure}`);

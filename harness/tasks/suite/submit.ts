@@ -82,13 +82,8 @@ export async function submitSuite(
   return withWatch({ json: options.json, interruption }, async (watch) => {
     const { problems, notes } = await runJob(job, watch.observer, watch.signal);
     const expected = { plan: header.plan, ...(header.checkout && { commit: header.checkout.commit }) };
-    const allNotes = [...notes, ...listUnverifiedNotes(header)];
-    const verdict = await mergeShards([job.directory], {
-      out: store,
-      ...expected,
-      problems,
-      notes: allNotes,
-    });
+    const merging = { out: store, ...expected, problems, notes: [...notes, ...listUnverifiedNotes(header)] };
+    const verdict = await mergeShards([job.directory], merging);
     rmSync(job.directory, { recursive: true, force: true });
     return verdict;
   });

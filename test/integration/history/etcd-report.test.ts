@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { createRandom } from '../../../harness/base/random.ts';
-import { checkFile } from '../../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../../harness/tasks/check/check-file.ts';
 import { reservePort } from '../../../harness/cluster/ports.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';

@@ -6,7 +6,8 @@ import { writeRunFile } from '../../../base/files/run-file.ts';
 import type { Json } from '../../../base/json.ts';
 import type { Problem } from '../../../history/checker.ts';
 import type { CheckJob } from '../files.ts';
-import { type Checked, type PageInput, getAdjective, getProperty } from '../properties.ts';
+import type { Checked, PageInput } from '../check-file.ts';
+import { getAdjective, getProperty } from '../properties.ts';
 
 const CITED_OPERATIONS_MAX = 12;
 

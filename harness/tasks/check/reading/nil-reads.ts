@@ -102,7 +102,8 @@ class SkippedReads implements Transform {
 
   async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
-      const applies = this.#rule?.info.areJepsens ?? true;
+      // Whether the entries have Jepsen's field names is known only once they are being read.
+      const applies = this.#rule === undefined || this.#rule.info.areJepsens;
       yield applies ? batch.map((entry) => (isNilRead(entry) ? this.#skip(entry) : entry)) : batch;
     }
   }
@@ -135,9 +136,10 @@ class SkippedEarlyReads implements Transform {
     // The workload checkers hold the whole history anyway.
     const entries: Operation[] = [];
     for await (const batch of batches) for (const entry of batch) entries.push(entry);
-    const early = byKey(callsOf(pairCalls(entries), 'read')).flatMap((reads) =>
-      reads.slice(0, Math.max(0, reads.findLastIndex(hasAnswer))).filter(isBlank),
-    );
+    const early = byKey(callsOf(pairCalls(entries), 'read')).flatMap((reads) => {
+      const lastWithResult = reads.findLastIndex(hasAnswer);
+      return reads.filter((read, position) => position < lastWithResult && isBlank(read));
+    });
     const skipped = new Set(early.map(({ completion }) => completion));
     if (early.length > 0) this.leftOut = [{ f: 'read', count: early.length, matters: false }];
     yield entries.map((entry) => (skipped.has(entry) ? asFailed(entry) : entry));

@@ -4,7 +4,6 @@
  */
 import { TIMED } from '../../../../checkers/isolation/levels.ts';
 import { UsageError, ignoreErrors } from '../../../base/errors.ts';
-import type { Validity } from '../../../history/checker.ts';
 import type { Doubts } from '../../../history/formats/builder.ts';
 import { canReadTwice } from '../../../history/formats/input.ts';
 import { overrule, type Judgement, type CheckOptions, type ReadFile } from '../property.ts';
@@ -35,17 +34,14 @@ export async function withReadings<Result extends FileJudgement>(
     options,
     async (opened) => [await check(opened, options), opened] as const,
   );
-  const recheckWithin =
-    (limitMs: number): Recheck<Result> =>
-    async (changes) => {
-      const timeoutMs = Math.min(limitMs, options.timeoutMs) - (performance.now() - begun);
-      if (timeoutMs <= 0 || !(await canReadTwice(path))) return undefined;
-      return withReadings(path, { ...options, ...changes, timeoutMs }, check).catch(ignoreErrors(UsageError));
-    };
-  const recheckBriefly = recheckWithin(
-    Math.max(OPTIONAL_RECHECK.minMs, OPTIONAL_RECHECK.factor * (performance.now() - begun)),
-  );
-  const recheckFully = recheckWithin(Infinity);
+  const recheck = async (changes: Partial<CheckOptions>, limitMs: number): Promise<Result | undefined> => {
+    const timeoutMs = Math.min(limitMs, options.timeoutMs) - (performance.now() - begun);
+    if (timeoutMs <= 0 || !(await canReadTwice(path))) return undefined;
+    return withReadings(path, { ...options, ...changes, timeoutMs }, check).catch(ignoreErrors(UsageError));
+  };
+  const briefMs = Math.max(OPTIONAL_RECHECK.minMs, OPTIONAL_RECHECK.factor * (performance.now() - begun));
+  const recheckBriefly: Recheck<Result> = (changes) => recheck(changes, briefMs);
+  const recheckFully: Recheck<Result> = (changes) => recheck(changes, options.timeoutMs);
   const { doubts } = source.info;
   const { reversedLine, tiedLine, cutLine } = doubts;
   const hasFailed = first.valid === false;
@@ -61,14 +57,17 @@ export async function withReadings<Result extends FileJudgement>(
     const asCut = await recheckBriefly({ isCut: true, explain: false });
     if (asCut !== undefined && asCut.valid !== false) return withhold(describeCutLine(cutLine));
   }
-  if ((reversedLine ?? tiedLine) !== undefined && options.order === undefined && usesRealTime(options)) {
-    if (reversedLine !== undefined)
-      return reconcileOrders(first, await recheckFully({ order: 'time' }), reversedLine);
-    if (hasFailed && (await recheckBriefly({ order: 'time', explain: false }))?.valid === true)
-      return withhold(TIED_TIMES_REASON);
+  // The times may contradict the order of the lines (`reversedLine`), or leave that order open (`tiedLine`).
+  const hasUnclearOrder = (reversedLine ?? tiedLine) !== undefined;
+  const mustCheckOrder = hasUnclearOrder && options.order === undefined && usesRealTime(options);
+  if (mustCheckOrder && reversedLine !== undefined)
+    return reconcileOrders(first, await recheckFully({ order: 'time' }), reversedLine);
+  if (mustCheckOrder && hasFailed) {
+    const inTimeOrder = await recheckBriefly({ order: 'time', explain: false });
+    if (inTimeOrder?.valid === true) return withhold(TIED_TIMES_REASON);
   }
   // If a client's call ends at the time at which its next call begins, the reader lets the two overlap. That can hide a
-  // violation, so a pass is checked again with the order of the clients' own calls restored.
+  // violation, so a pass is checked again with `keptProcess`, which restores the order of a client's own calls.
   const mayHideViolation =
     first.valid === true && options.keptProcess === undefined && doubts.unordered.length > 0;
   if (!mayHideViolation) return first;
@@ -120,11 +119,11 @@ const COARSE_TIMES_REASON =
   'The times are too coarse: several clients ended a call and began the next at the same time. The history passes if ' +
   'such calls overlap, but that can hide a violation. Record finer times, or add --overlap-ties to accept such a ' +
   'pass, as Porcupine does.';
-const VERDICT_WORDS: Readonly<Record<`${Validity}`, string>> = {
-  true: 'passes',
-  false: 'fails',
-  unknown: 'is unknown',
-};
+
+function describeVerdict(result: FileJudgement | undefined): string {
+  if (result === undefined) return 'could not be checked again';
+  return { true: 'passes', false: 'fails', unknown: 'is unknown' }[`${result.valid}`];
+}
 
 /** The result for a file whose times contradict the order of its lines. */
 function reconcileOrders<Result extends FileJudgement>(
@@ -133,29 +132,22 @@ function reconcileOrders<Result extends FileJudgement>(
   line: number,
 ): Result {
   const cause = `the operation on line ${line} ended before one above it began, as when logs are joined`;
-  const inFile = `${VERDICT_WORDS[`${inFileOrder.valid}`]} in the order of its lines`;
+  const inFile = `${describeVerdict(inFileOrder)} in the order of its lines`;
   const agrees = inTimeOrder?.valid === inFileOrder.valid;
   const decidesAlone = inTimeOrder?.valid === false && inFileOrder.valid === 'unknown';
   if (inTimeOrder !== undefined && (agrees || decidesAlone)) {
     const note = `entries were sorted and numbered by time, because ${cause}; the history ${inFile}`;
     return { ...inTimeOrder, notes: [note, ...inTimeOrder.notes] };
   }
-  const byTime =
-    inTimeOrder === undefined ? 'could not be checked again' : VERDICT_WORDS[`${inTimeOrder.valid}`];
-  return overrule(
-    inFileOrder,
-    'unknown',
-    `The history ${inFile}, but ${byTime} in the order of its times: ${cause}. ${ORDER_ADVICE}`,
-  );
+  const byTime = `${describeVerdict(inTimeOrder)} in the order of its times`;
+  return overrule(inFileOrder, 'unknown', `The history ${inFile}, but ${byTime}: ${cause}. ${ORDER_ADVICE}`);
 }
 
 function describeLockNames(asOneLock: FileJudgement, asSeveralLocks: FileJudgement | undefined): string {
-  const asSeveral =
-    asSeveralLocks === undefined ? 'could not be checked again' : VERDICT_WORDS[`${asSeveralLocks.valid}`];
   return (
-    `The history ${VERDICT_WORDS[`${asOneLock.valid}`]} as that of one lock, but ${asSeveral} with a lock for ` +
-    'each value. Add --key value if the values name locks, or --key field if they name something else, such as the ' +
-    'holder.'
+    `The history ${describeVerdict(asOneLock)} as that of one lock, but ${describeVerdict(asSeveralLocks)} with a ` +
+    'lock for each value. Add --key value if the values name locks, or --key field if they name something else, ' +
+    'such as the holder.'
   );
 }
 

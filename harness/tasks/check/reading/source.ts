@@ -13,14 +13,13 @@ import { parseJson } from '../../../base/files/json-file.ts';
 import type { LeftOut, Validity } from '../../../history/checker.ts';
 import { onlyForm } from '../../../history/formats/edn/reader.ts';
 import { parseExact } from '../../../history/formats/entries/json-reader.ts';
-import type { Operation } from '../../../history/operation.ts';
 import {
   withHistory,
   type FormatName,
   type HistoryStream,
   type ReadOptions,
 } from '../../../history/formats/read.ts';
-import { canonical, type Json } from '../../../base/json.ts';
+import type { Json } from '../../../base/json.ts';
 import { locateHistory, type HistoryFile } from '../files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
 import { Preview, type Batches, type Subject, type Transform, chooseTransforms } from './transforms.ts';
@@ -28,6 +27,7 @@ import { FailedWrites, HistoryHead, MissingValues } from '../hints.ts';
 import { LockNames, useValuesAsKeys } from './lock-names.ts';
 import { CompletedValues, RefusedCalls } from './results.ts';
 import { chooseNilTransforms, type NilMeaning } from './nil-reads.ts';
+import { filterByKey } from './only-key.ts';
 import type { Wrapping } from './wrapped-reads.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
@@ -58,7 +58,7 @@ export interface CheckSource {
   readonly info: HistoryStream['info'];
   /** Undefined if neither the user nor the format names one. */
   readonly model: string | undefined;
-  /** A form of that model that was made for this history. */
+  /** Replaces the named model, if the check has added constraints from this history to it. */
   readonly madeModel?: ModelSource;
   /** The initial state. Absent if the model's default applies. */
   readonly init?: Json;
@@ -121,7 +121,7 @@ function chooseReadOptions({ recordedBy, parts }: HistoryFile, options: SourceOp
     format,
     parts,
     order: order === 'time' ? order : undefined,
-    independent: key && key === 'tuple',
+    independent: key === undefined ? undefined : key === 'tuple',
     // Our format has a field for keys, and a user's own model or checker may take tuples as they are.
     findTuples: format !== 'jsonl' && usesBuiltIn(options),
   };
@@ -174,11 +174,13 @@ function createSource(
   transforms.push(new MissingValues());
   if (isBuiltIn) transforms.push(new RefusedCalls(), new CompletedValues());
   transforms.push(...chooseTransforms(subject));
-  if (onlyKey !== undefined) transforms.push({ apply: (input) => filterByKey(path, onlyKey, format, input) });
+  if (onlyKey !== undefined)
+    transforms.push({ apply: (input) => filterByKey(path, onlyKey, parseValue(onlyKey, format), input) });
   transforms.push(...chooseNilTransforms(stream, subject, { meaning: nilReads, isFromJepsen }));
   transforms.push(new FailedWrites(), head);
   const transformed = transforms.reduce<Batches>((batches, step) => step.apply(batches), stream.operations);
   const operations = new Preview(transformed);
+  // The fast path bypasses the transforms, so it cannot serve options that change the entries.
   const changesEntries = (rename ?? ignore ?? ignoreResults ?? onlyKey ?? key ?? fields) !== undefined;
   const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
   return {
@@ -193,10 +195,8 @@ function createSource(
     leftOut: () => transforms.flatMap(({ leftOut = [] }) => leftOut),
     whyUnsure(valid) {
       if (valid === 'unknown') return undefined;
-      const reasons = valid
-        ? [...transforms.map(({ whyUnsureOfPass }) => whyUnsureOfPass), stream.info.doubt]
-        : transforms.map(({ whyUnsureOfViolation }) => whyUnsureOfViolation);
-      return reasons.find(Boolean);
+      if (!valid) return transforms.map(({ whyUnsureOfViolation }) => whyUnsureOfViolation).find(Boolean);
+      return [...transforms.map(({ whyUnsureOfPass }) => whyUnsureOfPass), stream.info.doubt].find(Boolean);
     },
     mayNameLocks: () => locks.mayBeKeys,
     findWrapping: () => head.findWrapping(),
@@ -265,6 +265,7 @@ function parseValue(text: string, format: FormatName): Json {
   return (isEdn ? onlyForm(text) : undefined) ?? text;
 }
 
+/** Keeps large numbers exact. */
 function tryParseJson(text: string): Json | undefined {
   const isJson = parseJson(text, '--init or --only-key', () => undefined) !== undefined;
   return isJson ? parseExact(text) : undefined;
@@ -276,48 +277,6 @@ export function assertCompleteValue(option: string, text: string): void {
   throw new UsageError(
     `${option}: ${text} is neither JSON nor EDN; expected a value such as 0, unlocked, [1,2] or '{"x":1}'`,
   );
-}
-
-const KEYS_NAMED = 8;
-
-/**
- * The operations of one key, as one batch. They are picked while the file is read, so that one key of a huge history
- * takes the memory of that key only. Throws a UsageError that names other keys if this one does not occur.
- */
-async function* filterByKey(path: string, text: string, format: FormatName, operations: Batches): Batches {
-  const wanted = canonical(parseValue(text, format));
-  const found: Operation[] = [];
-  /** Operations whose key is the typed text as a string. `7` selects the key "7" if no key is the number 7. */
-  const matchingAsString: Operation[] = [];
-  const others = new Set<string>();
-  /** The open invocation of each process. Either it or its completion may leave out the key. */
-  const open = new Map<Operation['process'], Operation>();
-  for await (const batch of operations) {
-    for (const operation of batch) {
-      const { process, type } = operation;
-      const invocation = type === 'invoke' ? undefined : open.get(process);
-      if (type === 'invoke') open.set(process, operation);
-      else open.delete(process);
-      const key = invocation?.key === undefined ? operation.key : invocation.key;
-      if (process === 'nemesis' || key === undefined) continue;
-      const name = canonical(key);
-      if (name !== wanted && key !== text) {
-        if (others.size < KEYS_NAMED) others.add(name);
-        continue;
-      }
-      const kept = name === wanted ? found : matchingAsString;
-      if (invocation !== undefined && invocation.key === undefined) kept.push({ ...invocation, key });
-      kept.push(operation);
-    }
-  }
-  const selected = found.length > 0 ? found : matchingAsString;
-  if (selected.length === 0) {
-    if (others.size === 0)
-      throw new UsageError(`${path}: no operation has a key; if values are [key, value], add --key tuple`);
-    const named = [...others, ...(others.size < KEYS_NAMED ? [] : ['…'])].join(', ');
-    throw new UsageError(`${path}: no operation has the key ${wanted}; there are ${named}`);
-  }
-  yield selected.sort((a, b) => a.index - b.index);
 }
 
 const CLIENTS_NAMED = 8;

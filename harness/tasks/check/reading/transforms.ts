@@ -115,27 +115,27 @@ class Drains implements Transform {
   #held: Operation[] = [];
   /** Maps each drain's invocation and completion to the dequeue entries that replace it. */
   readonly #dequeues = new Map<Operation, readonly Operation[]>();
-  #drains = 0;
+  #drainCount = 0;
   /** How many entries the conversion has added to the history. */
   #addedEntries = 0;
   #nextProcess = FIRST_SYNTHETIC_PROCESS;
   whyUnsureOfPass: string | undefined;
 
   get hints(): readonly string[] {
-    if (this.#drains === 0) return [];
-    return [`Queue drains (${this.#drains}) were read as dequeues, each with its own index.`];
+    if (this.#drainCount === 0) return [];
+    return [`Queue drains (${this.#drainCount}) were read as dequeues, each with its own index.`];
   }
 
   async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
       const isUntouched =
         this.#open.size === 0 && this.#addedEntries === 0 && batch.every(({ f }) => f !== 'drain');
-      yield isUntouched ? batch : batch.flatMap((entry) => this.#process(entry));
+      yield isUntouched ? batch : batch.flatMap((entry) => this.#convert(entry));
     }
     for (const { invoked } of this.#open.values()) throw crashedDrainError(invoked);
   }
 
-  #process(entry: Operation): readonly Operation[] {
+  #convert(entry: Operation): readonly Operation[] {
     const { process, type, f } = entry;
     if (process !== 'nemesis') {
       for (const [drainer, drain] of this.#open) if (drainer !== process) drain.isShared = true;
@@ -155,7 +155,7 @@ class Drains implements Transform {
     if (drain === undefined) return;
     const { invoked } = drain;
     this.#open.delete(completion.process);
-    this.#drains += 1;
+    this.#drainCount += 1;
     if (completion.type === 'info') throw crashedDrainError(invoked);
     const drained = completion.type === 'fail' ? undefined : getDrainedElements(completion);
     // A successful drain ends with a dequeue that finds the queue empty.
@@ -163,7 +163,7 @@ class Drains implements Transform {
     const hasSeveral = drained !== undefined && drained.length > 1;
     const isList = Array.isArray(completion.value);
     const isConcurrent = drain.isShared || (!isList && hasSeveral);
-    const first = this.#nextProcess;
+    const firstProcess = this.#nextProcess;
     if (isConcurrent) this.#nextProcess += elements.length;
     if (isConcurrent && isList && hasSeveral) {
       this.whyUnsureOfPass ??=
@@ -171,15 +171,14 @@ class Drains implements Transform {
         'could not be checked. Drain with one client after all others have stopped, record each dequeue, or use ' +
         '--checker total-queue, which needs no order.';
     }
-    const parts = elements.map((value, position) => {
-      const part = { f: 'dequeue', ...(isConcurrent && { process: first + position }) };
-      return [
-        { ...invoked, ...part, value: null },
-        { ...completion, ...part, value },
-      ] as const;
+    const dequeues = elements.map((value, position) => {
+      const fields = { f: 'dequeue', ...(isConcurrent && { process: firstProcess + position }) };
+      return { call: { ...invoked, ...fields, value: null }, response: { ...completion, ...fields, value } };
     });
-    this.#dequeues.set(invoked, isConcurrent ? parts.map(([invocation]) => invocation) : []);
-    this.#dequeues.set(completion, isConcurrent ? parts.map(([, response]) => response) : parts.flat());
+    // Concurrent dequeues each span the whole drain. Sequential ones follow each other at the drain's end.
+    const atStart = isConcurrent ? dequeues.map(({ call }) => call) : [];
+    const atEnd = dequeues.flatMap(({ call, response }) => (isConcurrent ? [response] : [call, response]));
+    this.#dequeues.set(invoked, atStart).set(completion, atEnd);
   }
 
   #expandAndRenumber(entry: Operation): readonly Operation[] {

@@ -24,8 +24,8 @@ export class Attempt {
   readonly #kubectl: Kubectl;
   #reading: { readonly stop: AbortController; lastLineAt: number } | undefined;
   #readsAfterEnd = 0;
-  /** The last time when the log was known to be completely read, or -Infinity while it may have unread frames. */
-  #caughtUpAt = -Infinity;
+  /** The last time when the log was known to be completely read. Undefined while it may have unread frames. */
+  #caughtUpAt: number | undefined;
   #endedAt: number | undefined;
   #isGone = false;
   #error: Error | undefined;
@@ -65,7 +65,8 @@ export class Attempt {
 
   /** A killed pod sends no last frame. Its results are all there if its log was read without a gap until it died. */
   get #wasKilledAndFullyRead(): boolean {
-    return this.isDisrupted && this.#caughtUpAt >= (this.#endedAt ?? Infinity) - REPORT_DELAY_MS_MAX;
+    if (this.#caughtUpAt === undefined || this.#endedAt === undefined) return false;
+    return this.isDisrupted && this.#caughtUpAt >= this.#endedAt - REPORT_DELAY_MS_MAX;
   }
 
   /** Why this settled pod makes its shard fail, whatever other pods do: it ran out of memory or lost results. */
@@ -103,7 +104,7 @@ export class Attempt {
     } else {
       // A pod has no log before it starts, so nothing is unread until then.
       if (!state.hasStarted) this.#caughtUpAt = now;
-      else if (!this.state.hasStarted) this.#caughtUpAt = -Infinity;
+      else if (!this.state.hasStarted) this.#caughtUpAt = undefined;
       this.state = state;
     }
     if (state === undefined || state.hasEnded) this.#endedAt ??= now;
@@ -126,7 +127,7 @@ export class Attempt {
     this.#reading = reading;
     const onLine = (line: string): void => {
       reading.lastLineAt = performance.now();
-      if (line.startsWith(FRAME_MARK)) this.#caughtUpAt = -Infinity;
+      if (line.startsWith(FRAME_MARK)) this.#caughtUpAt = undefined;
       try {
         if (!reading.stop.signal.aborted) this.receiver.take(line);
       } catch (error) {

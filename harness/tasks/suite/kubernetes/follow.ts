@@ -137,6 +137,7 @@ export class Follower {
   losses(): Map<number, string> {
     const losses = new Map<number, string>();
     for (const [shard, attempts] of Map.groupBy(this.attempts, ({ state }) => state.shard)) {
+      // Each pod knows how many came before it. If that is not fewer than we have seen, we have missed one.
       const hasUnseenPod = attempts.some(({ state }) => state.predecessors >= attempts.length);
       const loss = attempts.find((attempt) => attempt.loss !== undefined)?.loss;
       if (loss !== undefined || hasUnseenPod)
@@ -171,16 +172,14 @@ export class Follower {
   async #poll(): Promise<JobState | undefined> {
     const { kubectl, name, directory } = this.#job;
     const state = await fetchJobState(kubectl, name);
+    // A string is the error with which the request failed.
     this.#pollError = typeof state === 'string' ? state : undefined;
     if (typeof state === 'string') return undefined;
     this.#lastResponseAt = performance.now();
     const pods = new Map(state.pods.map((pod) => [pod.name, pod]));
     for (const pod of state.pods) {
-      if (!this.#attempts.has(pod.name))
-        this.#attempts.set(
-          pod.name,
-          new Attempt(kubectl, pod, join(directory, `pod-${this.#attempts.size}`)),
-        );
+      const store = join(directory, `pod-${this.#attempts.size}`);
+      this.#attempts.getOrInsertComputed(pod.name, () => new Attempt(kubectl, pod, store));
     }
     for (const [pod, attempt] of this.#attempts) {
       attempt.update(pods.get(pod));

@@ -16,7 +16,7 @@ import {
 } from './frames.ts';
 
 /** How full the log may get when sending a run: a new failure, a kept failure with its report, or any run. */
-const LOG_SHARE_MAX = { failed: 0.4, kept: 0.7, all: 0.9 };
+const LOG_SHARE_MAX = { failed: 0.4, kept: 0.7, any: 0.9 };
 /** Once the journal has used this share, lines without a failure are batched, because batches compress better. */
 const BATCHING_LOG_SHARE = 0.1;
 const BATCH_MS = 10_000;
@@ -44,7 +44,7 @@ export class Sender {
 
   /** Whether the suite must stop, because the log has just enough room for its last lines. */
   get isFull(): boolean {
-    return this.#usedBytes > LOG_SHARE_MAX.all * this.#logBytes;
+    return this.#usedBytes > LOG_SHARE_MAX.any * this.#logBytes;
   }
 
   /** Sends what the suite has written since the last call. */
@@ -52,21 +52,21 @@ export class Sender {
     const { usedBytes, sentAt } = this.#journal;
     const isBatching =
       usedBytes > BATCHING_LOG_SHARE * this.#logBytes && performance.now() - sentAt < BATCH_MS;
-    this.#sendJournal(isBatching);
+    this.#sendJournal({ onlyForFailure: isBatching });
   }
 
   end(code: number, trouble?: string): void {
-    this.#sendJournal(false);
+    this.#sendJournal();
     const failuresFirst = [...this.#deferred].sort(([, left], [, right]) => Number(right) - Number(left));
     let leftOut = 0;
     for (const [directory] of failuresFirst) {
-      const wasSent = this.#sendRun(directory, LOG_SHARE_MAX.all);
+      const wasSent = this.#sendRun(directory, LOG_SHARE_MAX.any);
       if (!wasSent) leftOut++;
     }
     this.#send({ kind: 'end', code, leftOut, trouble }, Buffer.alloc(0));
   }
 
-  #sendJournal(onlyForFailure: boolean): void {
+  #sendJournal({ onlyForFailure = false } = {}): void {
     const journals = join(this.#store, JOURNALS);
     const name = existsSync(journals)
       ? readdirSync(journals).find((file) => file.endsWith('.jsonl'))
@@ -81,7 +81,12 @@ export class Sender {
     this.#journal.sentBytes += lines.length;
     this.#journal.usedBytes += this.#usedBytes - before;
     this.#journal.sentAt = performance.now();
-    for (const line of parsed) {
+    this.#sendFailedRuns(parsed);
+  }
+
+  /** Sends the directories of the lines' failures if they fit, and defers all other directories. */
+  #sendFailedRuns(lines: readonly JournalLine[]): void {
+    for (const line of lines) {
       if (line.directory === undefined) continue;
       // A kept failure has been shrunk and has its report, so its directory is sent again.
       const share = line.line === 'run' ? LOG_SHARE_MAX.failed : LOG_SHARE_MAX.kept;

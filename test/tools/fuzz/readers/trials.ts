@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
 import type { Random } from '../../../../harness/base/random.ts';
-import { checkFile } from '../../../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../../../harness/tasks/check/check-file.ts';
 import { formatDetails } from '../../../../harness/cli/check/output.ts';
 import { EdnReader, onlyForm } from '../../../../harness/history/formats/edn/reader.ts';
 import { EntryScanner } from '../../../../harness/history/formats/entries/entry-scanner.ts';

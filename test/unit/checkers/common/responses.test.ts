@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { durability, isolation, linearizable, setFull } from '../../../../checkers/index.ts';
-import { checkFile } from '../../../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../../../harness/tasks/check/check-file.ts';
 import { alone, history } from '../histories.ts';
 
 const X = ['w', 'x', 1];

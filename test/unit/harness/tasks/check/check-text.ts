@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkFile, type Checked } from '../../../../../harness/tasks/check/properties.ts';
+import { checkFile, type Checked } from '../../../../../harness/tasks/check/check-file.ts';
 
 export async function checkText(text: string, options: object = { model: 'register' }): Promise<Checked> {
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-text-'));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { checkFile } from '../../../../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../../../../harness/tasks/check/check-file.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { done, found, grant, put, range, remove, revoke, txn } from '../../../checkers/models/etcd-calls.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkFile } from '../../../../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../../../../harness/tasks/check/check-file.ts';
 import { formatDetails, formatBrief } from '../../../../../harness/cli/check/output.ts';
 
 const PAUSE = 'pause';

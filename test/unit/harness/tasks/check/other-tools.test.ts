@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { findJobs } from '../../../../../harness/tasks/check/files.ts';
 import { parseCheckOptions } from '../../../../../harness/cli/check/options.ts';
-import { checkFile } from '../../../../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../../../../harness/tasks/check/check-file.ts';
 import { done, found, put, range, txn } from '../../../checkers/models/etcd-calls.ts';
 
 const call = (f: string, argument: string, result = argument, type = 'ok'): string =>

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CheckThread } from '../../../../../harness/tasks/check/jobs.ts';
 import type { CheckOptions, Consistency } from '../../../../../harness/tasks/check/property.ts';
-import { checkFile, type Checked } from '../../../../../harness/tasks/check/properties.ts';
+import { checkFile, type Checked } from '../../../../../harness/tasks/check/check-file.ts';
 import { formatDetails, formatBrief } from '../../../../../harness/cli/check/output.ts';
 import type { FormatName } from '../../../../../harness/history/formats/read.ts';
 import { formatHistory } from '../../history/writers.ts';

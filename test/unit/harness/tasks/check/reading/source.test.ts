@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkFile } from '../../../../../../harness/tasks/check/properties.ts';
+import { checkFile } from '../../../../../../harness/tasks/check/check-file.ts';
 import type { FormatName } from '../../../../../../harness/history/formats/read.ts';
 import { formatHistory } from '../../../history/writers.ts';
 import type { Json } from '../../../../../../harness/base/json.ts';
