@@ -38,7 +38,7 @@ const SHORT_PORT = /(\d+):\d+(?:\/tcp)?$/;
 const SCRIPTS_FOLDER = '/docker-entrypoint-initdb.d';
 const SCRIPT = /\.(?:sql|sql\.gz|sh)$/;
 
-/** The server that the tests most likely use comes first. */
+/** Lists the likeliest server first: files for production come last, and within each format, files for tests lead. */
 export function listDeclaredServers(folders: readonly string[]): DeclaredServer[] {
   const files = folders.flatMap((folder) => {
     // `compose.yaml` is shorter than its variants, and than the files in folders.
@@ -88,9 +88,10 @@ function readServers(file: string, folder: string): DeclaredServer[] {
   const jobs = putFirst(Object.entries(readFields(root['jobs'] ?? root)), ([name]) => FOR_TESTS.test(name));
   return [root, ...jobs.map(([, job]) => readFields(job))].flatMap((job) => {
     const matrix = readFields(readFields(job['strategy'])['matrix']);
+    // A matrix job runs with many combinations of values. The first one stands for all.
     const included = [matrix['include']].flat().at(0);
-    const jobVariables = merge([root['variables'], job['variables']]);
-    const variables = merge([environment, root['env'], job['env'], jobVariables, included, matrix]);
+    const jobVariables = mergeFields([root['variables'], job['variables']]);
+    const variables = mergeFields([environment, root['env'], job['env'], jobVariables, included, matrix]);
     const { services } = job;
     const entries = Object.entries(Array.isArray(services) ? services : readFields(services));
     return putFirst(entries, ([name]) => FOR_TESTS.test(name)).flatMap(([, service]) => {
@@ -113,13 +114,10 @@ function readService(
   const envFiles = [service['env_file'] ?? []]
     .flat()
     .map((item) => locate(expandValue(readFields(item)['path'] ?? item)));
-  const given = service['environment'] ?? service['env'] ?? service['variables'];
-  const env = merge([
-    jobVariables,
-    readEnvFiles(envFiles),
-    Array.isArray(given) ? parseEnv(given.join('\n')) : given,
-  ]);
-  const find = (part: RegExp): string | undefined =>
+  const listed = service['environment'] ?? service['env'] ?? service['variables'];
+  const inline = Array.isArray(listed) ? parseEnv(listed.join('\n')) : listed;
+  const env = mergeFields([jobVariables, readEnvFiles(envFiles), inline]);
+  const findVariable = (part: RegExp): string | undefined =>
     Object.keys(env)
       .filter((name) => part.test(name))
       .map((name) => expandValue(env[name]))
@@ -135,7 +133,7 @@ function readService(
     ...image,
     file,
     port: expandValue(readFields(firstPort)['published']) || SHORT_PORT.exec(expandValue(firstPort))?.[1],
-    ...SUPPORT[image.kind].images?.readAccount?.(find),
+    ...SUPPORT[image.kind].images?.readAccount?.(findVariable),
     scripts: listScripts(mounts, locate),
   };
 }
@@ -167,19 +165,19 @@ function expand(value: unknown, variables: Fields): string {
   return attempt(() => interpolate(text, { get, missed: () => undefined }, refuseAt('')))?.trim() ?? '';
 }
 
-/** The entries of a map, with those of its merge key. Any other value has none. */
+/** The entries of a map, with those of its merge key (`<<`). Any other value has none. */
 function readFields(value: unknown): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return {};
   const { '<<': bases = [], ...fields } = value as Fields;
-  return { ...merge([bases].flat().toReversed()), ...fields };
+  return { ...mergeFields([bases].flat().toReversed()), ...fields };
 }
 
-function merge(maps: readonly unknown[]): Fields {
+function mergeFields(maps: readonly unknown[]): Fields {
   return Object.fromEntries(maps.flatMap((map) => Object.entries(readFields(map))));
 }
 
 function readEnvFiles(files: readonly string[]): Fields {
-  return merge(files.map((file) => attempt(() => parseEnv(readText(file, refuseAt(file))))));
+  return mergeFields(files.map((file) => attempt(() => parseEnv(readText(file, refuseAt(file))))));
 }
 
 function parseEnv(text: string): Fields {

@@ -17,7 +17,7 @@ import { listPorts } from '../external/roles.ts';
 import type { Placement, Role, System } from '../external/system.ts';
 import { SUPPORT } from './databases.ts';
 import { MANIFEST } from './folders.ts';
-import { DEFAULT_DATABASE, MAIN_KINDS, isDatabase } from './kinds.ts';
+import { DEFAULT_DATABASE, type Database, MAIN_KINDS, isDatabase } from './kinds.ts';
 import { type Login, assertUnused, parseLogin } from './login.ts';
 import { nameTestDatabase, readDatabases } from './project.ts';
 import { ROUTES_VARIABLE, type Routes, redirectUrls } from './routes.ts';
@@ -31,6 +31,7 @@ const PRELOAD = {
 };
 
 type Variables = Readonly<Record<string, string | number>>;
+type Settings = ReturnType<typeof listSettings>;
 
 export async function adaptToTests(
   system: System,
@@ -41,108 +42,102 @@ export async function adaptToTests(
   const application = roles.find(([, { runs }]) => runs === 'instance' || runs === 'tests');
   if (application === undefined)
     throw new UsageError('--tests: only an app(…) can run inside tests; use --record for this system');
-  const [name, appRole] = application;
-  // The tests may log in with any password, which works only on a server that splitbrain has set up itself.
-  const containerDatabase = roles.find(([, { container, protocol }]) => container && isDatabase(protocol));
-  if (containerDatabase !== undefined)
-    throw new UsageError(
-      `uses.${containerDatabase[0]}: races inside tests cannot use a database in testcontainer(…); ` +
-        `write ${containerDatabase[1].protocol}({ image }) instead, or use --record`,
-    );
-  const server = roles.find(([, { protocol }]) => MAIN_KINDS.some((kind) => kind === protocol))?.[1];
-  const found = readDatabases(
-    dirname(targetFile),
-    isDatabase(server?.protocol) ? server.protocol : DEFAULT_DATABASE,
-  );
-  const settings = listSettings(found, process.env);
-  const hasTarget = basename(targetFile) !== MANIFEST;
-  const projectName = findDatabaseName(settings, found.main);
-  const chosen = parseLogin(
-    database,
-    hasTarget ? String(SUPPORT[found.main].login.name) : nameTestDatabase(found, projectName),
-    found.main,
-  );
-  // The `setup` of a target has filled only its own database.
-  const login: Login = hasTarget ? { ...chosen, replaces: [...chosen.replaces, 'name'] } : chosen;
+  const [appName, appRole] = application;
+  assertNoContainerDatabase(roles);
+  const mainServer = roles.find(([, { protocol }]) => MAIN_KINDS.some((kind) => kind === protocol))?.[1];
+  const mainKind = isDatabase(mainServer?.protocol) ? mainServer.protocol : DEFAULT_DATABASE;
+  const databases = readDatabases(dirname(targetFile), mainKind);
+  const settings = listSettings(databases, process.env);
+  const projectName = findDatabaseName(settings, databases.main);
+  const login =
+    basename(targetFile) === MANIFEST
+      ? parseLogin(database, nameTestDatabase(databases, projectName), databases.main)
+      : parseTargetLogin(database, databases.main);
   if (login.port !== undefined) await assertUnused(login.port);
-  const services = roles
-    .filter(([, { protocol }]) => protocol !== undefined)
-    .map(([service, role]) => [service, openToLogins(role, role === server ? login : undefined)] as const);
+  const services: Record<string, Role> = {};
+  for (const [service, role] of roles)
+    if (role.protocol !== undefined)
+      services[service] = openToLogins(role, role === mainServer ? login : undefined);
 
-  const findRoutes = (node: Placement): Routes => {
-    const addresses = describePlace(node).roles;
-    const ports = services
-      .filter(([, { protocol }]) => isDatabase(protocol))
-      .map(([service, { protocol, proxyPort }]) => [
-        protocol,
-        proxyPort ?? hostAndPort(addresses[service][0]).port,
-      ]);
+  // If possible, an unset PGDATABASE stays unset, because a script may connect without a name to drop the database.
+  const needsName = projectName === undefined || login.replaces.includes('name');
+  const usualSettings = settings.filter(
+    ({ name, value }) => needsName || name !== 'PGDATABASE' || value !== '',
+  );
+  /** The role's own variables, added to those that lead to splitbrain's servers. */
+  const buildEnv = (node: Placement, { env }: Role, wanted = usualSettings): Variables => {
+    const routes = findRoutes(node, services, settings);
     return {
-      servers: Object.fromEntries(ports.toReversed()) as Routes['servers'],
-      ownPorts: listPorts(
-        node,
-        services.map(([, role]) => role),
-      ),
-      kinds: listKindsByPort(settings),
+      ...pointVariables(wanted, routes.servers, login),
+      [ROUTES_VARIABLE]: JSON.stringify(routes),
+      ...(typeof env === 'function' ? env(node) : env),
     };
   };
-  /**
-   * Adds the variables that lead to splitbrain's servers. An unset PGDATABASE stays unset unless `needsName`, because a
-   * script may connect without a name in order to drop the project's database.
-   */
-  const withAddresses =
-    ({ env }: Pick<Role, 'env'>, needsName = projectName === undefined || login.replaces.includes('name')) =>
-    (node: Placement): Variables => {
-      const routes = findRoutes(node);
-      const wanted = settings.filter(
-        (setting) => needsName || setting.name !== 'PGDATABASE' || setting.value !== '',
-      );
-      return {
-        ...pointVariables(wanted, routes.servers, login),
-        [ROUTES_VARIABLE]: JSON.stringify(routes),
-        ...(typeof env === 'function' ? env(node) : env),
-      };
-    };
 
-  const after = services.map(([service]) => service);
   const tests = {
     command: 'sh',
     ports: [INSTANCE_PORT],
-    after,
-    env: withAddresses(appRole),
+    after: Object.keys(services),
+    env: (node: Placement) => buildEnv(node, appRole),
     ...defined({ files: appRole.files }),
   };
+  const startedRoles = { ...services };
   const targetMigration = roles.find(([, { runs }]) => runs === 'once')?.[1];
-  const describeMigration = (): Role | undefined => {
-    if (migrate === undefined)
-      return targetMigration && { ...targetMigration, env: withAddresses(targetMigration) };
-    return {
+  if (migrate !== undefined)
+    startedRoles[MIGRATION] = await redirectMigration({
       ...tests,
-      env: /\bpsql\b/.test(migrate) ? withAddresses(appRole, true) : tests.env,
-      args: (node) => describeShellCommand(redirectUrls(migrate, findRoutes(node))).args,
+      // Without PGDATABASE, psql would migrate the database that is named after the user.
+      env: (node) => buildEnv(node, appRole, /\bpsql\b/.test(migrate) ? settings : usualSettings),
+      args: (node) => describeShellCommand(redirectUrls(migrate, findRoutes(node, services, settings))).args,
       runs: 'once',
-    };
-  };
-  const migration = describeMigration();
-  const startedRoles: Record<string, Role> = Object.fromEntries(services);
-  if (migration !== undefined) startedRoles[MIGRATION] = await redirectMigration(migration);
+    });
+  else if (targetMigration !== undefined)
+    startedRoles[MIGRATION] = await redirectMigration({
+      ...targetMigration,
+      env: (node) => buildEnv(node, targetMigration),
+    });
   return {
     kind: 'roles',
     roles: {
       ...startedRoles,
-      [name]: { ...tests, after: Object.keys(startedRoles), clients: true, runs: 'tests' },
+      [appName]: { ...tests, after: Object.keys(startedRoles), clients: true, runs: 'tests' },
     },
   };
 }
 
-/** @param login for the server that the project's variables mean */
+/** A target's `setup` fills only its own database, so the login's name replaces the one in the project's variables. */
+function parseTargetLogin(option: string | undefined, kind: Database): Login {
+  const login = parseLogin(option, String(SUPPORT[kind].login.name), kind);
+  return { ...login, replaces: [...login.replaces, 'name'] };
+}
+
+/** The tests may log in with any password, which works only on a server that splitbrain has set up itself. */
+function assertNoContainerDatabase(roles: readonly [string, Role][]): void {
+  for (const [service, { container, protocol }] of roles)
+    if (container && isDatabase(protocol))
+      throw new UsageError(
+        `uses.${service}: races inside tests cannot use a database in testcontainer(…); ` +
+          `write ${protocol}({ image }) instead, or use --record`,
+      );
+}
+
+/** @param login given only for the main server, to which the project's variables refer */
 function openToLogins(server: Role, login: Login | undefined): Role {
   if (!isDatabase(server.protocol)) return server;
   const filterLogins = SUPPORT[server.protocol].acceptAnyLogin?.(login);
   return { ...server, ...defined({ proxyPort: login?.port, filterLogins }) };
 }
 
-/** A process in which the script cannot run must end, because its connections would reach the user's own databases. */
+/** If several services have the same kind of database, the first one gets the redirected connections. */
+function findRoutes(node: Placement, services: Readonly<Record<string, Role>>, settings: Settings): Routes {
+  const addresses = describePlace(node).roles;
+  const servers: Partial<Record<string, number>> = {};
+  for (const [service, { protocol, proxyPort }] of Object.entries(services).toReversed())
+    if (isDatabase(protocol)) servers[protocol] = proxyPort ?? hostAndPort(addresses[service][0]).port;
+  return { servers, ownPorts: listPorts(node, Object.values(services)), kinds: listKindsByPort(settings) };
+}
+
+/** The script ends a Node.js that is too old for it, whose connections would otherwise reach the user's databases. */
 export async function bundleRedirect(main: string): Promise<string> {
   return `if (![].at) {
   console.error('Error: splitbrain needs Node.js 18 or later for the tests, but they run on ' + process.version + '.');
@@ -171,14 +166,10 @@ async function redirectMigration(migration: Role): Promise<Role> {
     },
     // The wrappers are written here, because the entries of `files` are not executable.
     prepareData({ PATH = '', [ROUTES_VARIABLE]: routes = '', ...env }) {
+      // `env` above has put the wrappers' folder first.
       const [wrappers, ...path] = PATH.split(delimiter);
-      writeWrappers(
-        wrappers,
-        path.join(delimiter),
-        toOption(dirname(wrappers)),
-        JSON.parse(routes) as Routes,
-        env,
-      );
+      const preload = toOption(dirname(wrappers));
+      writeWrappers(wrappers, path.join(delimiter), preload, JSON.parse(routes) as Routes, env);
     },
   };
 }

@@ -25,6 +25,7 @@ import {
   type Packet,
   Packets,
   UNSIGNED,
+  USER_OFFSET,
   hasBit,
 } from './packets.ts';
 import { type Prepared, type Request, Requests, readDatabase } from './requests.ts';
@@ -44,8 +45,6 @@ const IMPLICIT_COMMIT =
 const SCHEMA_CHANGE = /^(?:create|alter|drop|rename|truncate) (?!(?:or replace )?temporary|prepare)/;
 const SYNTAX_ERROR = 1064;
 const NO_SUCH_TABLE = 1146;
-/** Where the user's name begins in a client's first packet. */
-const USER_OFFSET = 32;
 const UNSIGNED_COLUMN = 0x20;
 const VALUES_MAX = 4;
 /** Columns are not read by name, so any other value could be a secret. */
@@ -81,9 +80,11 @@ export class MysqlFraming implements Framing {
   readonly #writes: MysqlWrites;
   readonly #waiting: Request[] = [];
   #response: PacketParser<Outcome> | undefined;
-  /** The server's capabilities, and those that both sides have. */
-  #offered: number | undefined;
-  #agreed: number | undefined;
+  /** Undefined until the server has greeted. */
+  #serverCapabilities: number | undefined;
+  #hasSentLogin = false;
+  /** Whether a list of columns ends with an EOF packet. Otherwise, rows end with the fields of an OK packet. */
+  #hasEof = true;
   #isUploading = false;
   #database: string | undefined;
   /** The checksum of the rows in the current response. */
@@ -98,10 +99,10 @@ export class MysqlFraming implements Framing {
   }
 
   sent(bytes: Buffer): Framed[] {
-    if (this.#offered === undefined) throw new RangeError('the server of MySQL speaks first');
+    if (this.#serverCapabilities === undefined) throw new RangeError('the server of MySQL speaks first');
     const statements: Framed[] = [];
     for (const packet of this.#client.read(bytes)) {
-      if (this.#agreed === undefined) this.#agree(this.#offered, packet.body);
+      if (!this.#hasSentLogin) this.#readLogin(this.#serverCapabilities, packet.body);
       // During LOAD DATA LOCAL, sequence numbers wrap around to 0 and begin no command. An empty packet ends the file.
       else if (this.#isUploading) this.#isUploading = packet.length > 0;
       else if (packet.sequence === 0) {
@@ -116,8 +117,8 @@ export class MysqlFraming implements Framing {
   received(bytes: Buffer, wantsChecksums = false): FramedReply[] {
     this.#server.hasChecksums = wantsChecksums;
     return [...this.#server.read(bytes)].flatMap((packet) => {
-      if (this.#offered !== undefined) return this.#receive(packet) ?? [];
-      ({ capabilities: this.#offered, id: this.backend } = readGreeting(packet));
+      if (this.#serverCapabilities !== undefined) return this.#receive(packet) ?? [];
+      ({ capabilities: this.#serverCapabilities, id: this.backend } = readGreeting(packet));
       return [];
     });
   }
@@ -125,24 +126,21 @@ export class MysqlFraming implements Framing {
   #frame(sql: Sql): Framed {
     const framed = { ...toFramed(sql), source: sql.source, database: sql.database ?? this.#database };
     if (!this.isInTransaction) return framed;
+    // Inside a transaction, BEGIN first commits that transaction.
     if (sql.reading.kind === 'begin') return { ...framed, reading: { kind: 'commit', control: 'begin' } };
     return IMPLICIT_COMMIT.test(sql.text) ? { ...framed, reading: { kind: 'commit' } } : framed;
   }
 
-  #agree(offered: number, login: Buffer): void {
+  #readLogin(offered: number, login: Buffer): void {
     const agreed = offered & login.readUInt32LE();
     const isEncoded = agreed & (CAPABILITY.tls | CAPABILITY.compress | CAPABILITY.zstd);
     if (isEncoded || !(agreed & CAPABILITY.protocol41))
       throw new RangeError('the connection is encrypted or compressed');
-    this.#agreed = agreed;
+    this.#hasSentLogin = true;
+    this.#hasEof = (agreed & CAPABILITY.deprecateEof) === 0;
     this.#requests.hasAttributes = (agreed & CAPABILITY.attributes) !== 0;
     if (agreed & CAPABILITY.database) this.#database = readDatabase(new Fields(login, USER_OFFSET));
     this.#waiting.push({ awaits: 'login' });
-  }
-
-  /** Whether a list of columns ends with an EOF packet. Otherwise, rows end with the fields of an OK packet. */
-  get #hasEof(): boolean {
-    return ((this.#agreed ?? 0) & CAPABILITY.deprecateEof) === 0;
   }
 
   #receive(packet: Packet): FramedReply | undefined {
@@ -176,6 +174,7 @@ export class MysqlFraming implements Framing {
         return readCommandTag(`${rows} rows`);
       }
       if (awaits === 'login') yield* skipUntilOk();
+      // A response of one packet, whose content does not matter.
       else if (prepared === undefined) yield;
       else yield* this.#readPrepared(prepared);
       return readCommandTag('ok');
@@ -248,7 +247,9 @@ export class MysqlFraming implements Framing {
     prepared.parameters = body.readUInt16LE(7);
     // With MySQL's optional metadata, this byte says whether any follows.
     const hasMetadata = body.at(12) !== 0;
-    for (const count of [prepared.parameters, body.readUInt16LE(5)]) {
+    const columns = body.readUInt16LE(5);
+    // The parameters are described first, in the format of columns. The real columns then replace their types.
+    for (const count of [prepared.parameters, columns]) {
       prepared.columnTypes = hasMetadata ? yield* readColumnTypes(count) : [];
       if (count > 0 && this.#hasEof) yield;
     }
@@ -299,13 +300,11 @@ function readBinaryRow(row: Buffer, types: readonly number[]): string[] {
 function describeResult({ verb }: Part, { rows, values }: Result): Outcome {
   if (values === undefined && !countsRows(verb)) return readCommandTag(verb.toUpperCase() || 'ok');
   const isNumeric = values?.every((value) => SMALL_NUMBER.test(value)) === true;
-  return readCommandTag(
-    `${countsRows(verb) ? verb.toUpperCase() : 'SELECT'} ${rows}`,
-    isNumeric ? values : [],
-  );
+  const command = countsRows(verb) ? verb.toUpperCase() : 'SELECT';
+  return readCommandTag(`${command} ${rows}`, isNumeric ? values : []);
 }
 
-/** The server quotes a duplicate entry and the text near a syntax error, and may cut both. */
+/** An error may quote a secret, but cut or escaped. So a secret's first characters in the message are enough. */
 function hideQuotedSecrets(message: string, secrets: readonly string[]): string {
   const hasSecret = secrets.some((secret) => message.includes(secret.split(/['"\\]/, 1)[0].slice(0, 3)));
   return hidePasswords(hasSecret ? message.replace(/'.*'/s, `'${HIDDEN}'`) : message);

@@ -5,12 +5,10 @@
  * The package `mysql` knows no plugins, which to the server means mysql_native_password. MySQL 8.4 has that one turned
  * off, and MySQL 9 lacks it. So such a client's login gets the name of the server's default plugin.
  */
-import { CAPABILITY, Fields, HEADER_BYTES } from './packets.ts';
+import { CAPABILITY, Fields, HEADER_BYTES, USER_OFFSET } from './packets.ts';
 import { COMMAND } from './requests.ts';
 
 const NOTHING = Buffer.alloc(0);
-/** Where the user's name begins in the first login. A request for TLS ends here. */
-const USER_OFFSET = 32;
 const LAST_SEQUENCE = 255;
 const HEAD = { ok: 0x00, changePlugin: 0xfe };
 const CACHING_PLUGIN = 'caching_sha2_password';
@@ -18,7 +16,7 @@ const PASSWORD_IS_CACHED = Buffer.of(1, 3);
 /** The salt does not matter, because the response is emptied. */
 const CHANGE_TO_NATIVE = Buffer.from(`\u00FEmysql_native_password\0${'.'.repeat(20)}\0`, 'latin1');
 
-/** Gets the user, and the name of the database. */
+/** `name` is that of the database. */
 type OnLogin = (account: { user: string; name: string | undefined }) => void;
 
 export class MysqlLogins {
@@ -59,7 +57,8 @@ export class MysqlLogins {
       unread = unread.subarray(passed);
       if (unread.length < HEADER_BYTES) break;
       const end = HEADER_BYTES + unread.readUIntLE(0, 3);
-      const isCommand = unread[3] === 0 && !this.#wrapsAround;
+      const sequence = unread[3];
+      const isCommand = sequence === 0 && !this.#wrapsAround;
       const lacksCommandByte = isCommand && unread.length === HEADER_BYTES && end > HEADER_BYTES;
       if (lacksCommandByte) break;
       if (isCommand) {
@@ -68,10 +67,10 @@ export class MysqlLogins {
       }
       if (this.#isLoggingIn) {
         if (unread.length < end) break;
-        parts.push(this.#rewritePacket(unread.subarray(HEADER_BYTES, end), unread[3]));
+        parts.push(this.#rewritePacket(unread.subarray(HEADER_BYTES, end), sequence));
         unread = unread.subarray(end);
       } else {
-        this.#wrapsAround = unread[3] === LAST_SEQUENCE && end > HEADER_BYTES;
+        this.#wrapsAround = sequence === LAST_SEQUENCE && end > HEADER_BYTES;
         this.#passingBytes = end;
       }
     }
@@ -81,7 +80,7 @@ export class MysqlLogins {
 
   #rewritePacket(body: Buffer, sequence: number): Buffer {
     // COM_CHANGE_USER, in which the user follows the command's byte.
-    if (sequence === 0) return toPacket(this.#rewriteLogin(body, 1, true), 0);
+    if (sequence === 0) return toPacket(this.#rewriteLogin(body, { userOffset: 1, hasDatabase: true }), 0);
     // The response to a change of the plugin, which contains only the proof of the password.
     if (this.#capabilities !== undefined) {
       this.#hasPassword = body.length > 1;
@@ -95,20 +94,21 @@ export class MysqlLogins {
     // The first login.
     const capabilities = body.readInt32LE();
     this.#capabilities = capabilities;
-    const login = this.#rewriteLogin(body, USER_OFFSET, (capabilities & CAPABILITY.database) !== 0);
+    const hasDatabase = (capabilities & CAPABILITY.database) !== 0;
+    const login = this.#rewriteLogin(body, { userOffset: USER_OFFSET, hasDatabase });
     login.writeInt32LE((capabilities & ~CAPABILITY.tls) | CAPABILITY.plugins);
     return toPacket(login, sequence - this.#droppedPackets);
   }
 
-  #rewriteLogin(body: Buffer, userOffset: number, hasDatabase: boolean): Buffer {
-    const fields = new Fields(body, userOffset);
+  #rewriteLogin(body: Buffer, layout: { userOffset: number; hasDatabase: boolean }): Buffer {
+    const fields = new Fields(body, layout.userOffset);
     const user = fields.name() ?? '';
     this.#hasPassword = fields.string().length > 1;
     const rest = fields.bytes();
     this.#usesCachingPlugin = rest.includes(CACHING_PLUGIN);
-    this.#onLogin({ user, name: hasDatabase ? new Fields(rest, 0).name() : undefined });
+    this.#onLogin({ user, name: layout.hasDatabase ? new Fields(rest, 0).name() : undefined });
     const plugin = this.#knowsPlugins ? NOTHING : Buffer.from(`${this.#defaultPlugin}\0`);
-    return Buffer.concat([body.subarray(0, userOffset), Buffer.from(`${user}\0\0`), rest, plugin]);
+    return Buffer.concat([body.subarray(0, layout.userOffset), Buffer.from(`${user}\0\0`), rest, plugin]);
   }
 
   #rewriteResponse(bytes: Buffer): Buffer {
@@ -117,7 +117,7 @@ export class MysqlLogins {
       this.#defaultPlugin = /(\w*)\0?$/.exec(bytes.toString('latin1'))?.[1];
       return bytes;
     }
-    // A driver may change the user while results are still on their way.
+    // A driver may change the user while earlier results still arrive. A login's response is a single packet.
     const isOnePacket = bytes.length > HEADER_BYTES && bytes.length === HEADER_BYTES + bytes.readUIntLE(0, 3);
     if (!this.#isLoggingIn || !isOnePacket) return bytes;
     const sequence = bytes[3] + this.#droppedPackets;

@@ -14,6 +14,8 @@ export const KEPT_BYTES = 32_768;
 /** A packet of this length goes on in the next one. */
 export const FULL_BYTES = 0xff_ff_ff;
 export const HEADER_BYTES = 4;
+/** Where the user's name begins in a client's first login. A request for TLS ends here. */
+export const USER_OFFSET = 32;
 const NULL = 0xfb;
 /** The number of bytes that follow each prefix of a length-encoded integer. */
 const NUMBER_BYTES: Readonly<Partial<Record<number, number>>> = { 0xfc: 2, 0xfd: 3, 0xfe: 8 };
@@ -40,23 +42,23 @@ export interface Packet {
 export class Packets {
   hasChecksums = false;
   #buffer: Buffer = Buffer.alloc(0);
-  /** The packet whose bytes are being skipped, and how many are left until the next header. */
-  #open: { sequence: number; body: Buffer; length: number; checksum: number } | undefined;
-  #bytesLeft = 0;
+  /** The packet whose header has been read, but whose last byte has not. */
+  #unfinished: { sequence: number; body: Buffer; length: number; checksum: number } | undefined;
+  #bytesToNextHeader = 0;
   #isContinued = false;
 
   *read(bytes: Buffer): Generator<Packet> {
     this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
     for (;;) {
-      const skipped = Math.min(this.#bytesLeft, this.#buffer.length);
-      const packet = this.#open;
+      const skipped = Math.min(this.#bytesToNextHeader, this.#buffer.length);
+      const packet = this.#unfinished;
       if (packet !== undefined && this.hasChecksums && skipped > 0)
         packet.checksum = crc32(this.#buffer.subarray(0, skipped), packet.checksum);
       this.#buffer = this.#buffer.subarray(skipped);
-      this.#bytesLeft -= skipped;
-      if (this.#bytesLeft > 0) return;
+      this.#bytesToNextHeader -= skipped;
+      if (this.#bytesToNextHeader > 0) return;
       if (packet !== undefined && !this.#isContinued) {
-        this.#open = undefined;
+        this.#unfinished = undefined;
         yield packet;
       }
       if (!this.#readHeader()) return;
@@ -69,10 +71,11 @@ export class Packets {
     const length = buffer.readUIntLE(0, 3);
     const end = HEADER_BYTES + (this.#isContinued ? 0 : Math.min(length, KEPT_BYTES));
     if (buffer.length < end) return false;
-    this.#open ??= { sequence: buffer[3], body: buffer.subarray(HEADER_BYTES, end), length: 0, checksum: 0 };
-    this.#open.length += length;
+    const body = buffer.subarray(HEADER_BYTES, end);
+    this.#unfinished ??= { sequence: buffer[3], body, length: 0, checksum: 0 };
+    this.#unfinished.length += length;
     this.#buffer = buffer.subarray(HEADER_BYTES);
-    this.#bytesLeft = length;
+    this.#bytesToNextHeader = length;
     this.#isContinued = length === FULL_BYTES;
     return true;
   }

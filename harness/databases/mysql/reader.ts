@@ -62,7 +62,7 @@ export class MysqlReader implements Reader {
   readonly #queries: string[] = [];
   #client: Promise<MysqlClient> | undefined;
   #objects: Promise<SchemaObject[]> | undefined;
-  #renames = '';
+  #renameCountsAtStart = '';
   #wasReplaced = false;
   #hasSnapshot = true;
 
@@ -85,7 +85,7 @@ export class MysqlReader implements Reader {
   }
 
   async digestAll(): Promise<void> {
-    await this.#digest((await this.#listObjects()).filter(({ engine }) => engine));
+    await this.#digest((await this.#listObjects()).filter(isTable));
   }
 
   async ping(): Promise<void> {
@@ -94,7 +94,7 @@ export class MysqlReader implements Reader {
 
   async hasReplacedTable(): Promise<boolean> {
     if (this.#client === undefined) return false;
-    return this.#wasReplaced || JSON.stringify(await this.#send(RENAMES)) !== this.#renames;
+    return this.#wasReplaced || JSON.stringify(await this.#send(RENAMES)) !== this.#renameCountsAtStart;
   }
 
   /** The tables that the queries have read, and that show no sign of ever having had a row. */
@@ -124,7 +124,7 @@ export class MysqlReader implements Reader {
         if (object.code !== null) texts.push(object.code);
       }
     }
-    return [...found].filter(({ engine }) => engine);
+    return [...found].filter(isTable);
   }
 
   #listObjects(): Promise<SchemaObject[]> {
@@ -162,7 +162,7 @@ export class MysqlReader implements Reader {
           for (const { name } of databases as { name: string }[]) await client.query('USE ??', [name]);
           await client.query(FRESH_STATISTICS);
           await client.query('SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY');
-          this.#renames = JSON.stringify((await client.query(RENAMES))[0]);
+          this.#renameCountsAtStart = JSON.stringify((await client.query(RENAMES))[0]);
           await client.query('START TRANSACTION WITH CONSISTENT SNAPSHOT');
           await work(client);
         }),
@@ -173,11 +173,10 @@ export class MysqlReader implements Reader {
 
 function listNames(sql: string): string[] {
   const tokens = tokenizeMysql(sql);
-  return tokens.flatMap(({ word }, at) =>
-    word !== undefined && (BEFORE_TABLE.test(tokens[at - 1]?.text) || tokens.at(at + 1)?.text === '(')
-      ? word
-      : [],
-  );
+  const isName = (at: number): boolean =>
+    BEFORE_TABLE.test(tokens[at - 1]?.text) || tokens.at(at + 1)?.text === '(';
+  return tokens.flatMap(({ word }, at) => (word !== undefined && isName(at) ? word : []));
 }
 
+const isTable = ({ engine }: SchemaObject): boolean => Boolean(engine);
 const quote = ({ db, name }: SchemaObject): string => quoteName(db, name);

@@ -33,16 +33,17 @@ const SERVER = {
   ready: 'Z', backendKey: 'K', dataRow: 'D', parameterTypes: 't', copyIn: 'G', error: 'E', commandComplete: 'C',
 };
 const FIRST_ROW_VALUES_MAX = 4;
-/** The types of the responses that end a Parse, Bind, Close, Describe or Execute. */
+/** For each request, the types of the responses that complete it. */
 const FINAL_RESPONSES: Readonly<Partial<Record<string, string>>> = {
-  P: '1',
-  B: '2',
-  C: '3',
-  D: 'Tn',
-  E: 'CIs',
+  [CLIENT.parse]: '1', // ParseComplete
+  [CLIENT.bind]: '2', // BindComplete
+  [CLIENT.close]: '3', // CloseComplete
+  [CLIENT.describe]: 'Tn', // RowDescription, NoData
+  [CLIENT.execute]: 'CIs', // CommandComplete, EmptyQueryResponse, PortalSuspended
 };
-/** Query, FunctionCall and Sync end with ReadyForQuery. */
-const AWAITS_READY = 'QFS';
+const AWAITS_READY = [CLIENT.query, CLIENT.functionCall, CLIENT.sync];
+/** The requests that get a response, and CopyDone, which shows where a COPY ends. */
+const QUEUED = [...Object.keys(FINAL_RESPONSES), ...AWAITS_READY, CLIENT.copyDone];
 /** The outcomes of EmptyQueryResponse, PortalSuspended and FunctionCallResponse. */
 const UNTAGGED: Readonly<Partial<Record<string, string>>> = { I: 'ok', s: 'suspended', V: 'FUNCTION' };
 
@@ -91,12 +92,12 @@ export class PostgresFraming implements Framing {
     for (const [given, body] of this.#client.read(bytes)) {
       const type = given === CLIENT.copyFail ? CLIENT.copyDone : given;
       if (this.#isCopying && (type === CLIENT.sync || type === CLIENT.copyDone)) {
-        this.#isCopying = type === CLIENT.sync;
+        if (type === CLIENT.copyDone) this.#isCopying = false;
         continue;
       }
       const sql = this.#readRequest(type, body);
       const described = type === CLIENT.describe ? this.#types.get(body.toString().slice(0, -1)) : undefined;
-      if (/^[PBCDEQFSc]$/.test(type)) this.#requests.push({ type, sql, described });
+      if (QUEUED.includes(type)) this.#requests.push({ type, sql, described });
       if (sql !== undefined) statements.push(sql);
     }
     return statements.map((sql) => ({ ...toFramed(sql), source: sql.source, database: this.#database }));
@@ -133,13 +134,13 @@ export class PostgresFraming implements Framing {
       this.#hasExecuted = true;
       return this.#portals.get(first) ?? createUnknownSql(first);
     } else if (AWAITS_READY.includes(type)) {
-      const described = this.#hasExecuted ? undefined : this.#parsed;
+      const onlyParsed = this.#hasExecuted ? undefined : this.#parsed;
       this.#hasExecuted = false;
       this.#parsed = undefined;
       if (type === CLIENT.query) return readMessage(body, 0);
       if (type === CLIENT.functionCall) return label('(function call)');
       // A driver that only describes a statement waits for the server too.
-      return described && label(`(prepare) ${described.text}`);
+      return onlyParsed && label(`(prepare) ${onlyParsed.text}`);
     }
     return undefined;
   }
@@ -192,11 +193,8 @@ export class PostgresFraming implements Framing {
     );
     // After an error, each further statement of the transaction gets 25P02.
     const sqlState = /(?:^|\0)C(?!25P02)(\w{5})\0/.exec(body.toString())?.[1];
-    return toFailure(
-      shown,
-      /^relation .* does not exist/.exec(shown)?.[0],
-      sqlState && `SQLSTATE ${sqlState}`,
-    );
+    const missingTable = /^relation .* does not exist/.exec(shown)?.[0];
+    return toFailure(shown, missingTable, sqlState && `SQLSTATE ${sqlState}`);
   }
 
   /**
@@ -205,11 +203,12 @@ export class PostgresFraming implements Framing {
    *
    * @param current the first request without a complete response. If it has an outcome, it is a query or has failed.
    */
-  #finish(current: Request | undefined, isInside: boolean): FramedReply[] {
-    this.isInTransaction = isInside;
+  #finish(current: Request | undefined, isInTransaction: boolean): FramedReply[] {
+    this.isInTransaction = isInTransaction;
     this.#server.checksum &&= 0;
     // The end of the login belongs to no request.
     if (current === undefined || (current.type !== CLIENT.sync && current.outcome === undefined)) return [];
+    // After an error, the server skips all requests up to the next Sync, so these belong to the batch too.
     const end = AWAITS_READY.includes(current.type)
       ? this.#answered
       : this.#requests.findIndex(({ type }, at) => at > this.#answered && type === CLIENT.sync);
@@ -221,9 +220,9 @@ export class PostgresFraming implements Framing {
     if (blamed !== undefined && current.outcome !== undefined) blamed.outcome = current.outcome;
     this.#answered = 0;
     // A portal ends with its transaction.
-    if (!isInside && this.#requests.length === 0) this.#portals.clear();
+    if (!isInTransaction && this.#requests.length === 0) this.#portals.clear();
     const texts = statements.flatMap(({ sql }) => sql ?? []);
-    const effect = this.#writes.judge(texts, this.#outcomes.splice(0), isInside);
+    const effect = this.#writes.judge(texts, this.#outcomes.splice(0), isInTransaction);
     const defaultOutcome = current.outcome === undefined ? readCommandTag('ok') : withoutReply('skipped');
     return statements.map(({ outcome = defaultOutcome, checksum }, at) => ({
       ...outcome,

@@ -39,7 +39,7 @@ const LONG_OPTIONS =
   'host port dbname maintenance-db cluster command set variable pset define option file output table-attr'.split(
     ' ',
   );
-/** The parameters, and the variables without their PG, that name a server or ask for what splitbrain's lacks. */
+/** The parameters, and the variables without their PG, that name a server or demand encryption or authentication. */
 const CONNECTION_PARAMETER = /^(?:host|port|service$|ssl|gss|require|channel_?binding)/i;
 const VARIABLES = {
   user: 'PGUSER',
@@ -49,16 +49,14 @@ const VARIABLES = {
   port: 'PGPORT',
 };
 
+/** Captures the user, the password, the port, the database and the query. */
 const URI = /^postgres(?:ql)?:\/\/(?:([^@/:]*)(?::([^@/]*))?@)?[^/?]*?(?::(\d*))?(?:\/([^?]*))?(?:\?(.*))?$/s;
 const PARAMETER = /([^\s=]+)\s*=\s*(?:'((?:\\.|[^'\\])*)'|((?:\\.|[^\s\\])*))/gs;
-
-const OPERAND = '';
 
 type Parameters = Partial<Record<string, string>>;
 
 interface Argument {
-  /** The letter or the full name of an option with a value, or `OPERAND`. Absent for any other option. */
-  readonly name?: string;
+  readonly role: 'host' | 'port' | 'database' | 'other';
   /** The words, the last of which ends with the value. */
   readonly words: readonly string[];
   readonly value: string;
@@ -66,68 +64,82 @@ interface Argument {
 
 export function rewritePostgres(program: string, call: Call, choosePort: ChoosePort): Call {
   const given = readArguments(program, call.args);
-  const connectionStrings = given.map(({ name, value }) => {
-    const isDatabase =
-      name === OPERAND ? !HAS_OTHER_OPERAND.test(program) : /^(?:d|dbname|maint.*)$/.test(name ?? '');
-    return isDatabase ? parseConnectionString(value) : undefined;
-  });
+  const inArguments = given.map(readConnectionString).findLast(Boolean);
   // pgbench and vacuumdb read a connection string from this variable too.
   const inVariable = parseConnectionString(call.env['PGDATABASE'] ?? '');
-  const inArguments = connectionStrings.findLast(Boolean);
   const service = inArguments?.['service'] ?? inVariable?.['service'] ?? call.env['PGSERVICE'];
   const defaults = { ...(service && readService(service, call.env)), ...inVariable };
 
-  const env = { ...call.env, ...(inVariable && { PGDATABASE: undefined }) } as NodeJS.ProcessEnv;
+  // The program will see neither the service nor a connection string in PGDATABASE, so their settings become variables.
+  const env = { ...call.env };
+  if (inVariable !== undefined) env['PGDATABASE'] = undefined;
   for (const [key, name] of Object.entries(VARIABLES)) env[name] = defaults[key] ?? env[name];
-  const portOption = given.findLast(({ name }) => name === 'p' || name === 'port');
+  const portOption = given.findLast(({ role }) => role === 'port');
   const port = String(choosePort(inArguments?.['port'] ?? portOption?.value ?? env['PGPORT']));
   for (const name of Object.keys(env))
     if (name.startsWith('PG') && CONNECTION_PARAMETER.test(name.slice(2))) env[name] = undefined;
 
-  const args = given.flatMap((argument, at) => rewriteArgument(argument, connectionStrings[at], port));
+  const args = given.flatMap((argument) => rewriteArgument(argument, port));
   return { args, env: { ...env, PGHOST: '127.0.0.1', PGPORT: port, PGSSLMODE: 'disable' } };
 }
 
 /** Removes an option that names the server, and points a connection string at the port. */
-function rewriteArgument(
-  { name = '', words, value }: Argument,
-  connectionString: Parameters | undefined,
-  port: string,
-): readonly string[] {
+function rewriteArgument(argument: Argument, port: string): readonly string[] {
+  const { role, words, value } = argument;
   const lastWord = words[words.length - 1];
   const beforeValue = lastWord.slice(0, lastWord.length - value.length);
-  if (/^[hHp]$/.test(name)) {
+  if (role === 'host' || role === 'port') {
+    if (words[0].startsWith('--')) return [];
     // Flags that share the word with the option stay: `-Xqh` becomes `-Xq`.
     const otherFlags = (words.length > 1 ? words[0] : beforeValue).slice(0, -1);
     return otherFlags.length > 1 ? [otherFlags] : [];
   }
-  if (/^(?:host|port|cluster)$/.test(name)) return [];
+  const connectionString = readConnectionString(argument);
   if (connectionString === undefined) return words;
   return [...words.slice(0, -1), beforeValue + formatConnectionString(connectionString, port)];
 }
 
-/** Splits the arguments as getopt_long does, which also accepts the beginning of a long name. */
+/** Splits the arguments as getopt_long does. */
 function readArguments(program: string, args: readonly string[]): Argument[] {
-  const short = new RegExp(`^-(?!-).*?([hpU${POSTGRES_CLIENTS[program]}])(.+)?$`, 's');
+  const operandRole = HAS_OTHER_OPERAND.test(program) ? 'other' : 'database';
   const found: Argument[] = [];
   const rest = [...args];
   let hasOptionsEnded = false;
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     hasOptionsEnded ||= word === '--';
-    const long = /^--([^=]+)(?:=(.*))?$/s.exec(word);
-    const [, start, attached] = (long ?? short.exec(word) ?? []) as (string | undefined)[];
-    const name = long ? LONG_OPTIONS.find((option) => option.startsWith(long[1])) : start;
+    const { name, attached } = matchOption(program, word);
+    const isOperand = hasOptionsEnded || !word.startsWith('-');
     // Before version 17, pgbench's -d has no value.
     const isFlag = name === undefined || (word === '-d' && rest.at(0)?.startsWith('-'));
-    if (hasOptionsEnded || !word.startsWith('-')) found.push({ name: OPERAND, words: [word], value: word });
-    else if (isFlag) found.push({ words: [word], value: '' });
-    else if (attached !== undefined) found.push({ name, words: [word], value: attached });
-    else found.push({ name, value: rest.at(0) ?? '', words: [word, ...rest.splice(0, 1)] });
+    if (isOperand) found.push({ role: operandRole, words: [word], value: word });
+    else if (isFlag) found.push({ role: 'other', words: [word], value: '' });
+    else if (attached !== undefined) found.push({ role: findRole(name), words: [word], value: attached });
+    else found.push({ role: findRole(name), value: rest.at(0) ?? '', words: [word, ...rest.splice(0, 1)] });
   }
   return found;
 }
 
-/** Undefined for the mere name of a database. */
+/** Finds an option that takes a value, and the value if the word has it: `-Xp5432`, `--port=5432`, or just `--po`. */
+function matchOption(
+  program: string,
+  word: string,
+): { name?: string | undefined; attached?: string | undefined } {
+  const long = /^--([^=]+)(?:=(.*))?$/s.exec(word);
+  if (long) return { name: LONG_OPTIONS.find((option) => option.startsWith(long[1])), attached: long[2] };
+  const short = new RegExp(`^-(?!-).*?([hpU${POSTGRES_CLIENTS[program]}])(.+)?$`, 's').exec(word);
+  return { name: short?.[1], attached: short?.[2] };
+}
+
+function findRole(option: string): Argument['role'] {
+  if (['h', 'H', 'host', 'cluster'].includes(option)) return 'host';
+  if (['p', 'port'].includes(option)) return 'port';
+  return ['d', 'dbname', 'maintenance-db'].includes(option) ? 'database' : 'other';
+}
+
+const readConnectionString = ({ role, value }: Argument): Parameters | undefined =>
+  role === 'database' ? parseConnectionString(value) : undefined;
+
+/** Parses a URI, or pairs such as `host=db port=5432`. Returns undefined for the plain name of a database. */
 function parseConnectionString(text: string): Parameters | undefined {
   const uri = URI.exec(text) as (string | undefined)[] | null;
   if (uri === null) {

@@ -18,9 +18,12 @@ import {
 import { SCRIPTS, type Command, findEffect, frameCommand, mentionsSecret, readReply } from './commands.ts';
 import { type Value, Values } from './resp.ts';
 
-const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
-const MONITORED = /^\d+\.\d+ \[/;
+const SUBSCRIPTION = /^[PS]?(?:UN)?SUBSCRIBE$/;
+const MONITOR_LINE = /^\d+\.\d+ \[/;
 const NO_EFFECT: Effect = { isCommit: false };
+
+/** The argument of CLIENT REPLY. `SKIP` suppresses only the reply to the next command. */
+type ReplyMode = 'ON' | 'OFF' | 'SKIP';
 
 export class RedisFraming implements Framing {
   readonly #client = new Values('client');
@@ -31,15 +34,13 @@ export class RedisFraming implements Framing {
   /** A transaction begins with WATCH, because a reconnect forgets the watched keys. */
   #state: 'outside' | 'watching' | 'queueing' = 'outside';
   #queued: Command[] = [];
-  /** Channels, patterns and shard channels, by the prefix of their commands. */
-  #subscriptions: Record<string, number> = { '': 0, P: 0, S: 0 };
-  /** How many of its channels the first command has had confirmed. */
+  #subscriptions = { channels: 0, patterns: 0, shards: 0 };
+  /** The number of confirmations so far for the oldest waiting command, if that is a (UN)SUBSCRIBE. */
   #confirmed = 0;
   #database: string | undefined;
   #isResp2 = true;
   #isMonitor = false;
-  /** As set by CLIENT REPLY. */
-  #replies: 'ON' | 'OFF' | 'SKIP' = 'ON';
+  #replyMode: ReplyMode = 'ON';
 
   constructor(getEffects: GetEffects = () => undefined) {
     this.#getEffects = getEffects;
@@ -49,8 +50,8 @@ export class RedisFraming implements Framing {
     return this.#state !== 'outside';
   }
 
-  /** The server then refuses most commands, and sends messages as plain arrays. */
-  get #isOnlySubscriber(): boolean {
+  /** While a RESP2 client has subscriptions, the server refuses most commands, and sends messages as plain arrays. */
+  get #isInSubscriberMode(): boolean {
     return this.#isResp2 && Object.values(this.#subscriptions).some((count) => count > 0);
   }
 
@@ -71,7 +72,9 @@ export class RedisFraming implements Framing {
     return this.#server.read(bytes, wantsChecksums).flatMap((value) => {
       const replies = this.#takeUnanswered();
       const command = this.#commands.at(0);
-      if (!this.#isLastReply(value, command) || command === undefined) return replies;
+      if (this.#isMonitor && value.type === '+' && MONITOR_LINE.test(value.strings[0])) return replies;
+      const endsCommand = !this.#isPush(value, command) || this.#receivePush(value, command);
+      if (!endsCommand || command === undefined) return replies;
       this.#commands.shift();
       const effect = isErrorReply(value) ? this.#fail(command, value) : this.#apply(command, value);
       return [...replies, { ...describeReply(command, value), checksum: value.checksum, ...effect }];
@@ -82,41 +85,49 @@ export class RedisFraming implements Framing {
   #takeUnanswered(): FramedReply[] {
     const replies: FramedReply[] = [];
     for (const command of this.#commands) {
-      const before = this.#replies;
-      const requestedMode =
-        this.#isOnlySubscriber || this.#state === 'queueing' ? undefined : readReplyMode(command);
-      if (requestedMode === 'ON' || (command.name === 'RESET' && before === 'OFF')) break;
-      if (before === 'ON' && requestedMode === undefined) break;
-      if (changesReplies(command) && requestedMode === undefined)
+      const mode = this.#replyMode;
+      const canChangeMode = !this.#isInSubscriberMode && this.#state !== 'queueing';
+      const requestedMode = canChangeMode ? readReplyMode(command) : undefined;
+      const turnsRepliesOn = requestedMode === 'ON' || (command.name === 'RESET' && mode === 'OFF');
+      const keepsRepliesOn = mode === 'ON' && requestedMode === undefined;
+      if (turnsRepliesOn || keepsRepliesOn) break;
+      if (changesReplyFormat(command) && requestedMode === undefined)
         throw new RangeError('its effect is unknown');
       this.#apply(command, undefined);
-      this.#replies = before === 'OFF' ? before : (requestedMode ?? 'ON');
+      this.#replyMode = mode === 'OFF' ? 'OFF' : (requestedMode ?? 'ON');
       replies.push({ ...withoutReply('missing'), ...NO_EFFECT });
     }
     this.#commands.splice(0, replies.length);
     return replies;
   }
 
-  /** False for what belongs to no command, and for all confirmations of a subscription but the last. */
-  #isLastReply({ type, strings }: Value, command: Command | undefined): boolean {
-    if (type === '+' && this.#isMonitor && MONITORED.test(strings[0])) return false;
+  /** A push is a published message or a subscription's confirmation. Only RESP3 has a type for it. */
+  #isPush({ type, strings }: Value, command: Command | undefined): boolean {
+    if (type !== '*') return type === '>';
     const kind = strings.at(0)?.toUpperCase() ?? '';
     const confirmsCommand = kind === command?.name && SUBSCRIPTION.test(kind);
-    const isPush =
-      type === '>' || (type === '*' && (confirmsCommand || (this.#isOnlySubscriber && kind !== 'PONG')));
-    if (!isPush) return true;
-    const prefix = SUBSCRIPTION.exec(kind)?.[1];
-    if (prefix === undefined) return false;
-    // The server counts channels and patterns together.
-    const others = prefix === 'S' ? 0 : this.#subscriptions[prefix === 'P' ? '' : 'P'];
-    this.#subscriptions[prefix] = Number(strings[2]) - others;
-    if (!confirmsCommand) return false;
-    // UNSUBSCRIBE without channels is confirmed once for each subscription, until none is left.
+    return confirmsCommand || (this.#isInSubscriberMode && kind !== 'PONG');
+  }
+
+  /** Updates the subscriptions. Returns whether the push is the last confirmation that the command waits for. */
+  #receivePush({ strings }: Value, command: Command | undefined): boolean {
+    const kind = strings.at(0)?.toUpperCase() ?? '';
+    if (!SUBSCRIPTION.test(kind)) return false;
+    const remaining = this.#setSubscriptions(kind, Number(strings[2]));
+    if (kind !== command?.name) return false;
+    // Each channel gets a confirmation. UNSUBSCRIBE without channels gets one for each existing subscription.
     if (command.count > 0) this.#confirmed++;
-    const isLast =
-      command.count === 0 ? this.#subscriptions[prefix] === 0 : this.#confirmed === command.count;
+    const isLast = command.count === 0 ? remaining === 0 : this.#confirmed === command.count;
     if (isLast) this.#confirmed = 0;
     return isLast;
+  }
+
+  /** Returns the new number of subscriptions of this kind. The server's `total` adds up channels and patterns. */
+  #setSubscriptions(kind: string, total: number): number {
+    const counts = this.#subscriptions;
+    if (/^S(?:UN)?SUB/.test(kind)) return (counts.shards = total);
+    if (kind.startsWith('P')) return (counts.patterns = total - counts.channels);
+    return (counts.channels = total - counts.patterns);
   }
 
   #fail(command: Command, { strings: [message] }: Value): Effect {
@@ -135,29 +146,28 @@ export class RedisFraming implements Framing {
     else if (name === 'DISCARD') this.#state = 'outside';
     else if (name === 'EXEC') {
       this.#state = 'outside';
-      if (this.#queued.some(changesReplies)) throw new RangeError('its replies cannot be told apart');
+      if (this.#queued.some(changesReplyFormat)) throw new RangeError('its replies cannot be told apart');
       if (effects !== undefined)
-        return combine(isNil ? [] : this.#queued.map((queued) => findEffect(queued, false, effects)));
+        return combineEffects(isNil ? [] : this.#queued.map((queued) => findEffect(queued, false, effects)));
     } else if (this.#state === 'queueing') this.#queued.push(command);
-    else if (name === 'MULTI') this.#beginMulti();
-    else if (name === 'WATCH' || name === 'UNWATCH') this.#state = name === 'WATCH' ? 'watching' : 'outside';
+    else if (name === 'MULTI') {
+      this.#state = 'queueing';
+      this.#queued = [];
+    } else if (name === 'WATCH' || name === 'UNWATCH')
+      this.#state = name === 'WATCH' ? 'watching' : 'outside';
+    // HELLO replies with an array in RESP2, and with a map in RESP3.
     else if (name === 'HELLO') this.#isResp2 = reply?.type === '*';
     else if (name === 'MONITOR') this.#isMonitor = true;
-    else if (readReplyMode(command) === 'ON') this.#replies = 'ON';
+    else if (readReplyMode(command) === 'ON') this.#replyMode = 'ON';
     return this.#state === 'queueing' ? NO_EFFECT : findEffect(command, isNil, effects);
-  }
-
-  #beginMulti(): void {
-    this.#state = 'queueing';
-    this.#queued = [];
   }
 
   #reset(): void {
     this.#state = 'outside';
-    this.#subscriptions = { '': 0, P: 0, S: 0 };
+    this.#subscriptions = { channels: 0, patterns: 0, shards: 0 };
     this.#isResp2 = true;
     this.#isMonitor = false;
-    this.#replies = 'ON';
+    this.#replyMode = 'ON';
   }
 }
 
@@ -177,17 +187,17 @@ function describeReply(command: Command, value: Value): Outcome {
   return { outcome, reply: readReply(command, values, isShown) };
 }
 
-function readReplyMode({ name, words }: Command): 'ON' | 'OFF' | 'SKIP' | undefined {
+function readReplyMode({ name, words }: Command): ReplyMode | undefined {
   const requestedMode = name === 'CLIENT' ? words.join(' ').toUpperCase() : '';
   return (['ON', 'OFF', 'SKIP'] as const).find((mode) => requestedMode === `REPLY ${mode}`);
 }
 
-/** In a transaction, or without replies, such a command makes the proxy lose track. It then sees only bytes. */
-function changesReplies(command: Command): boolean {
+/** If such a command is queued or gets no reply, the framing throws, and the proxy forwards the rest as plain bytes. */
+function changesReplyFormat(command: Command): boolean {
   return SUBSCRIPTION.test(command.name) || command.name === 'HELLO' || readReplyMode(command) !== undefined;
 }
 
-function combine(effects: readonly Effect[]): Effect {
+function combineEffects(effects: readonly Effect[]): Effect {
   if (effects.some(({ isCommit }) => isCommit)) return { isCommit: true };
   const doubts = new Set(effects.flatMap(({ doubt }) => doubt ?? []));
   return { isCommit: false, doubt: [...doubts].join(', ') || undefined };

@@ -97,7 +97,7 @@ export function renew(key: StoredKey, then: number, now: number): StoredKey {
   return { ...shift(key), fields: key.fields.map(shift) };
 }
 
-/** Adds what has expired by itself to the key that was found, so that no expiry looks like the write of a request. */
+/** Returns `found` with the key or the fields of `before` that have expired, so that no expiry looks like a write. */
 export function keepExpired(before: StoredKey, found: StoredKey | undefined): StoredKey | undefined {
   const now = performance.now();
   if (before.expiresAt <= now) return found ?? before;

@@ -50,7 +50,7 @@ class RedisLog implements ServiceLog {
   readonly #reported = new Set<string>();
   /** The state of a key before each of its changes. */
   readonly #entries: Entry[] = [];
-  readonly #positions: { readonly entries: number; readonly time: number }[] = [];
+  readonly #positions: { readonly entryCount: number; readonly time: number }[] = [];
   #counters: { readonly flushes?: string; readonly groups?: string } = {};
 
   constructor(service: string, client: Redis, listener: Redis) {
@@ -60,38 +60,36 @@ class RedisLog implements ServiceLog {
   }
 
   mark(): Promise<number> {
-    return this.#update(
-      'log changes',
-      (time) => this.#positions.push({ entries: this.#entries.length, time }) - 1,
-    );
+    return this.#update('log changes', (time) => {
+      this.#positions.push({ entryCount: this.#entries.length, time });
+      return this.#positions.length - 1;
+    });
   }
 
   read(since: number): Promise<Change[]> {
     return this.#update('read changes', () => {
       const { time } = this.#positions[since];
       return [...this.#sumEntries(since)].flatMap(([id, { database, name, key }]): Change | [] => {
-        const [before, after] = [key, this.#copy.get(id)].map((state) =>
-          keys.toRow(keys.findAlive(state, time)),
-        );
+        const before = keys.toRow(keys.findAlive(key, time));
+        const after = keys.toRow(keys.findAlive(this.#copy.get(id), time));
         const prefix = database === 0 ? '' : `db${database}.`;
         const table = prefix + toKeyPattern(keys.toText(keys.toBytes(name)));
-        return equal(before, after)
-          ? []
-          : { kind: 'key', service: this.#service, table, key: ['key'], before, after };
+        if (equal(before, after)) return [];
+        return { kind: 'key', service: this.#service, table, key: ['key'], before, after };
       });
     });
   }
 
   undo(to: number): Promise<void> {
     return this.#update('undo changes', async (now) => {
-      const { entries, time } = this.#positions[to];
+      const { entryCount, time } = this.#positions[to];
       const isRenewed = (expiresAt: number): boolean => expiresAt > time && expiresAt < now + RENEW_WITHIN_MS;
       const earlier = this.#sumEntries(to);
       for (const [key, times] of this.#expiries)
         if (times.some(isRenewed)) earlier.getOrInsert(identify(key), { ...key, key });
       await this.#write([...earlier.values()], time);
       this.#positions.length = to + 1;
-      this.#entries.length = entries;
+      this.#entries.length = entryCount;
       // Keeps the original expiry times, so that a second undo to this position gives the same times to live.
       for (const entry of earlier.values())
         if (keys.listExpiries(entry.key).some((expiresAt) => expiresAt > time)) this.#entries.push(entry);
@@ -104,7 +102,7 @@ class RedisLog implements ServiceLog {
         ...entry,
         key: this.#copy.get(id),
       }));
-      const base = this.#positions[since].entries;
+      const base = this.#positions[since].entryCount;
       const positions = this.#positions.slice(since + 1);
       const entries = this.#entries.slice(base);
       return () =>
@@ -176,7 +174,7 @@ class RedisLog implements ServiceLog {
   /** The keys that have been touched since the position, as they were then. */
   #sumEntries(since: number): Map<string, Entry> {
     const earliest = new Map<string, Entry>();
-    for (const entry of this.#entries.slice(this.#positions[since].entries))
+    for (const entry of this.#entries.slice(this.#positions[since].entryCount))
       earliest.getOrInsert(identify(entry), entry);
     return earliest;
   }

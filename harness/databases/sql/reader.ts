@@ -11,7 +11,8 @@ import { VALUE_MAX } from '../framing.ts';
 
 /** The most values that are kept for one statement, so that a bulk insert does not fill the log. */
 const VALUES_MAX = 40;
-const CHANGES = byWord<Action>({
+const UNKNOWN_TABLE = '';
+const WRITE_ACTIONS = byWord<Action>({
   insert: 'insert replace load',
   update: 'update merge',
   delete: 'delete truncate',
@@ -26,11 +27,11 @@ const KINDS = byWord<StatementKind>({
   other: 'set reset savepoint release lock unlock prepare deallocate discard close listen unlisten',
 });
 /** These end a list of tables, or of assignments. */
-const CLAUSE =
+const ENDS_LIST =
   /^(?:where|group|order|having|limit|offset|window|union|intersect|except|returning|for|conflict)$/;
-const BEFORE_TABLE = /^(?:only|lateral|into|tables?|ignore|low_priority|high_priority|delayed|quick)$/;
-const QUERY = /^(?:select|with|values)$/;
-const BEFORE_BRACKET =
+const TABLE_MODIFIER = /^(?:only|lateral|into|tables?|ignore|low_priority|high_priority|delayed|quick)$/;
+const BEGINS_QUERY = /^(?:select|with|values)$/;
+const NOT_A_FUNCTION =
   /^(?:select|from|join|on|using|where|and|or|not|in|any|exists|as|values|conflict|set)$/;
 
 /** The differences between servers that matter to the reader. */
@@ -68,16 +69,16 @@ type Slot = readonly [role: 'picks' | 'sets', column: string, value: string | nu
 interface Level {
   /** Empty in an expression, where FROM can be a part of a function, as in `extract(year FROM day)`. */
   verb: string;
-  clause: '' | 'with' | 'tables' | 'set' | 'values';
+  clause: 'other' | 'with' | 'tables' | 'set' | 'values';
   /** The action on the table whose name comes next. Undefined if no table is expected. */
   nextAction?: Action | undefined;
   /** The action on each further table of the current list, after a comma. */
   listAction?: Action;
-  /** The number of tables that were found before it. */
-  readonly start: number;
-  /** The names that WITH has defined. Without RECURSIVE, a name is only `pending` until its query has ended. */
-  readonly aliases: string[];
-  pending?: string | undefined;
+  /** The index in `Reader.tables` at which the tables of this level and its inner levels begin. */
+  readonly firstTable: number;
+  /** The names that WITH has defined. Without RECURSIVE, a name counts only after its query, and is pending so long. */
+  readonly queryNames: string[];
+  pendingQueryName?: string;
   isRecursive?: boolean;
   /** The columns that an INSERT lists. */
   columns?: readonly string[];
@@ -90,8 +91,9 @@ interface Level {
 /** @param isCut whether the text goes on after its last token */
 export function readSql(tokens: readonly SqlToken[], dialect: SqlDialect, isCut: boolean): ReadSql {
   const reader = new Reader(tokens, dialect);
+  reader.readParts();
   const { parts, slots, parameters } = reader;
-  // The main statement was cut off.
+  // The text was cut before the main statement, which may therefore be a write.
   if (isCut && parts.at(-1)?.verb === 'with') parts[parts.length - 1].kind = 'write';
   const kinds = parts.map(({ kind }) => kind);
   const control = kinds.findLast((kind) => kind === 'begin' || kind === 'commit' || kind === 'rollback');
@@ -109,7 +111,7 @@ export function readSql(tokens: readonly SqlToken[], dialect: SqlDialect, isCut:
   return { parts, reading, slots: slots.slice(0, VALUES_MAX), parameters };
 }
 
-/** Its literals come from the text that has its secrets hidden. That text may have lost a parameter, as in `pwd=?`. */
+/** Takes the literals from `shown`, which hides secrets. Not the parameters, because hiding may remove one: `pwd=?`. */
 export function withShownLiterals(read: ReadSql, shown: ReadSql): ReadSql {
   const isLiteral = ([, , value]: Slot): boolean => typeof value === 'string';
   return {
@@ -118,7 +120,7 @@ export function withShownLiterals(read: ReadSql, shown: ReadSql): ReadSql {
   };
 }
 
-/** Parses in its constructor. It keeps one `Level` for each open bracket. Offsets count from the current token. */
+/** Keeps one `Level` for each open bracket. An offset counts from the current token, so `#text(-1)` is the previous. */
 class Reader {
   readonly parts: Part[] = [];
   readonly tables: TableUse[] = [];
@@ -147,7 +149,10 @@ class Reader {
       if (!dialect.numbersParameters && token.text === '?')
         this.#parameters.set(token, this.#parameters.size);
     }
-    for (; this.#at < tokens.length; this.#at++) if (this.#text(0) !== ';') this.#readPart();
+  }
+
+  readParts(): void {
+    for (; this.#at < this.#tokens.length; this.#at++) if (this.#text(0) !== ';') this.#readPart();
   }
 
   get parameters(): number {
@@ -187,18 +192,18 @@ class Reader {
       kind === undefined || /^(?:prepare|explain|show|savepoint|release|listen|notify)$/.test(verb);
     for (; this.#at < end && !isSkipped; this.#at++) this.#readToken();
     this.#at = end;
-    if (this.#dialect.writesJoins) this.#addTargets(this.#levels[0]);
+    if (this.#dialect.writesJoins) this.#markTargets(this.#levels[0]);
   }
 
-  /** As in `UPDATE a JOIN b SET b.x = 1` and `DELETE b FROM a JOIN b`. */
-  #addTargets({ verb, targets, joined }: Level): void {
+  /** Marks the changed tables of a join, as in `UPDATE a JOIN b SET b.x = 1` and `DELETE b FROM a JOIN b`. */
+  #markTargets({ verb, targets, joined }: Level): void {
     if ((verb !== 'update' && verb !== 'delete') || targets.length === 0) return;
-    // The tables stand in brackets.
+    // If the join is in brackets, an inner level has got its tables, so the targets cannot be matched.
     this.isOpaque ||= joined.length === 0;
-    const isUnclear = targets.some((target) => !joined.some(({ names }) => names.includes(target)));
+    const hasUnknownTarget = targets.some((target) => !joined.some(({ names }) => names.includes(target)));
     for (const { use, names } of joined) {
       const [, ...name] = use;
-      const isTarget = isUnclear || targets.some((target) => names.includes(target));
+      const isTarget = hasUnknownTarget || targets.some((target) => names.includes(target));
       this.tables[this.tables.indexOf(use)] = [isTarget ? verb : 'read', ...name];
     }
   }
@@ -206,9 +211,9 @@ class Reader {
   #pushLevel(): void {
     this.#levels.push({
       verb: '',
-      clause: '',
-      start: this.tables.length,
-      aliases: [],
+      clause: 'other',
+      firstTable: this.tables.length,
+      queryNames: [],
       targets: [],
       joined: [],
     });
@@ -217,30 +222,27 @@ class Reader {
   #readToken(): void {
     const level = this.#level;
     const text = this.#text(0);
-    const keyword = this.#keyword(0);
-    const isWord = this.#token(0)?.word !== undefined;
     if (text === '(' || text === '[') this.#openBracket(level);
     else if (text === ')' || text === ']') this.#closeBracket();
     else if (text === ',' && level.clause === 'tables') level.nextAction = level.listAction;
-    else if (isWord) this.#readWord(keyword);
+    else if (this.#token(0)?.word !== undefined) this.#readWord(this.#keyword(0));
   }
 
   #readWord(keyword: string): void {
     const { nextAction } = this.#level;
-    if (nextAction !== undefined && !QUERY.test(keyword) && keyword !== 'from') {
-      if (!BEFORE_TABLE.test(keyword)) this.#readTable(nextAction);
+    if (nextAction !== undefined && !BEGINS_QUERY.test(keyword) && keyword !== 'from') {
+      if (!TABLE_MODIFIER.test(keyword)) this.#readTable(nextAction);
       return;
     }
-    if (this.#readVerb(keyword)) return;
-    if (this.#readClause(keyword)) return;
+    if (this.#tryWith(keyword) || this.#tryVerb(keyword) || this.#tryClause(keyword)) return;
     this.#readName();
   }
 
   #closeBracket(): void {
     if (this.#levels.length > 1) this.#levels.pop();
     // If AS follows, the brackets held the columns of `WITH name (columns) AS (…)`, and not yet its query.
-    const { aliases, pending } = this.#level;
-    if (pending !== undefined && this.#keyword(1) !== 'as') aliases.push(pending);
+    const { queryNames, pendingQueryName } = this.#level;
+    if (pendingQueryName !== undefined && this.#keyword(1) !== 'as') queryNames.push(pendingQueryName);
   }
 
   #openBracket(outer: Level): void {
@@ -253,49 +255,51 @@ class Reader {
     outer.nextAction = undefined;
   }
 
-  /** Returns whether the word begins a statement, which may lie inside another. */
-  #readVerb(keyword: string): boolean {
+  /** Each `#try…` method reads the current word if it is of its kind, and returns whether it was. */
+  #tryWith(keyword: string): boolean {
     const level = this.#level;
-    const isOutermost = this.#levels.length === 1;
-    // PostgreSQL does not reserve the verbs of writes, so a column can have such a name.
-    const mayBegin =
-      level.clause === 'with'
-        ? this.#text(-1) === ')'
-        : level.verb === '' && (isOutermost || this.#beginsInnerStatement());
-    const action = CHANGES.get(keyword);
-    const mayHaveWith = mayBegin || this.#text(-1) === '(' || level.verb === 'insert';
-    if (keyword === 'with' && level.clause !== 'with' && mayHaveWith) {
-      level.isRecursive = this.#keyword(1) === 'recursive';
-      this.#beginClause('with');
-      return true;
-    }
-    if (keyword === 'select') this.#beginClause('');
-    else if (keyword === 'table') this.#expectTables('read');
-    else if (!mayBegin) return false;
-    else if (keyword === 'lock') this.#expectTables('lock');
-    else if (keyword === 'copy' && this.#text(1) !== '(')
-      this.#expectTables(this.#isCopyFrom() ? 'insert' : 'read');
-    else if (action === undefined) return false;
-    else if (keyword !== 'delete' && keyword !== 'load') this.#expectTables(action);
-    // The table of these two comes only after FROM or INTO.
-    else level.clause = '';
-    level.verb = keyword;
-    if (action !== undefined) this.#part.kind = 'write';
-    if (isOutermost && this.#part.verb === 'with') this.#part.verb = keyword;
+    if (keyword !== 'with' || level.clause === 'with') return false;
+    // Elsewhere, the word has another meaning, as in `timestamp WITH time zone`.
+    if (!this.#mayBeginStatement() && this.#text(-1) !== '(' && level.verb !== 'insert') return false;
+    level.isRecursive = this.#keyword(1) === 'recursive';
+    this.#beginClause('with');
     return true;
   }
 
-  /** As in `WITH moved AS (DELETE …)` and `COPY (DELETE …)`. */
-  #beginsInnerStatement(): boolean {
-    return this.#text(-1) === '(' && /^(?:as|materialized|copy)$/i.test(this.#text(-2));
+  #tryVerb(keyword: string): boolean {
+    const level = this.#level;
+    // PostgreSQL reserves only these two verbs. Any other may be the name of a column, so its position decides.
+    const isReserved = keyword === 'select' || keyword === 'table';
+    if (!isReserved && !this.#mayBeginStatement()) return false;
+    const action = WRITE_ACTIONS.get(keyword);
+    if (keyword === 'select') this.#beginClause('other');
+    else if (keyword === 'table') this.#expectTables('read');
+    else if (keyword === 'lock') this.#expectTables('lock');
+    else if (keyword === 'copy' && this.#text(1) !== '(')
+      this.#expectTables(this.#isCopyFrom() ? 'insert' : 'read');
+    // The table of these two comes only after FROM or INTO.
+    else if (keyword === 'delete' || keyword === 'load') level.clause = 'other';
+    else if (action === undefined) return false;
+    else this.#expectTables(action);
+    level.verb = keyword;
+    if (action !== undefined) this.#part.kind = 'write';
+    if (this.#levels.length === 1 && this.#part.verb === 'with') this.#part.verb = keyword;
+    return true;
+  }
+
+  /** True after the queries of WITH, before the outermost verb, and in `WITH x AS (DELETE …)` or `COPY (DELETE …)`. */
+  #mayBeginStatement(): boolean {
+    const { clause, verb } = this.#level;
+    if (clause === 'with') return this.#text(-1) === ')';
+    const isInner = this.#text(-1) === '(' && /^(?:as|materialized|copy)$/i.test(this.#text(-2));
+    return verb === '' && (this.#levels.length === 1 || isInner);
   }
 
   #isCopyFrom(): boolean {
     return this.#tokens.slice(this.#at).find(({ text }) => /^(?:from|to)$/i.test(text))?.word === 'from';
   }
 
-  /** Returns whether the word begins a clause. */
-  #readClause(keyword: string): boolean {
+  #tryClause(keyword: string): boolean {
     const level = this.#level;
     const { verb, clause } = level;
     const before = this.#keyword(-1);
@@ -306,23 +310,23 @@ class Reader {
       (keyword === 'straight_join' && clause === 'tables') ||
       (keyword === 'using' && level.listAction !== 'read' && /^(?:delete|merge)$/.test(verb));
     const beginsInto = keyword === 'into' && (verb === 'load' || this.#dialect.selectsIntoTables);
-    const isMergeAction = before === 'then' && verb === 'merge' && CHANGES.has(keyword);
+    const isMergeAction = before === 'then' && verb === 'merge' && WRITE_ACTIONS.has(keyword);
     // The first case is MySQL's ON DUPLICATE KEY UPDATE.
     const beginsAssignments =
       (keyword === 'update' && this.#keyword(-2) === 'duplicate') ||
-      (keyword === 'set' && (CHANGES.has(verb) || before === 'update'));
+      (keyword === 'set' && (WRITE_ACTIONS.has(verb) || before === 'update'));
     const beginsValues =
       /^values?$/.test(keyword) && this.#text(1) === '(' && clause !== 'set' && clause !== 'with';
-    const endsList = CLAUSE.test(keyword) && (keyword !== 'conflict' || before === 'on');
+    const endsList = ENDS_LIST.test(keyword) && (keyword !== 'conflict' || before === 'on');
 
     if (beginsFrom) this.#expectTables(verb === 'delete' && clause !== 'tables' ? 'delete' : 'read');
     else if (beginsJoin) this.#expectTables('read');
     else if (beginsInto) this.#expectTables('insert');
     else if (isMergeAction) this.#addMergeAction(keyword);
     else if (beginsAssignments) level.clause = 'set';
-    else if (isLock) this.#markLocked(level.start);
-    else if (beginsValues) this.#beginClause(CHANGES.has(verb) ? 'values' : '');
-    else if (endsList) level.clause = '';
+    else if (isLock) this.#markLocked(level.firstTable);
+    else if (beginsValues) this.#beginClause(WRITE_ACTIONS.has(verb) ? 'values' : 'other');
+    else if (endsList) level.clause = 'other';
     else return false;
     return true;
   }
@@ -338,67 +342,71 @@ class Reader {
   #addMergeAction(keyword: string): void {
     const target = this.tables.findLast(([action]) => action === 'update');
     const [, ...name] = target ?? ['read', ''];
-    this.tables.push([CHANGES.get(keyword) as Action, ...name]);
-    this.#level.clause = '';
+    this.tables.push([WRITE_ACTIONS.get(keyword) as Action, ...name]);
+    this.#level.clause = 'other';
   }
 
-  #markLocked(start: number): void {
+  #markLocked(firstTable: number): void {
     for (const [at, [action, ...name]] of this.tables.entries())
-      if (at >= start && action === 'read') this.tables[at] = ['lock', ...name];
+      if (at >= firstTable && action === 'read') this.tables[at] = ['lock', ...name];
   }
 
   #readTable(action: Action): void {
     const level = this.#level;
-    const readName = (): string => {
-      const text = this.#text(0);
-      return /^["`]/.test(text) ? text.slice(1, -1).replaceAll('""', '"') : text.toLowerCase();
-    };
     let schema: string | undefined;
-    for (; this.#text(1) === '.' && this.#token(2)?.word !== undefined; this.#at += 2) schema = readName();
-    const name = readName();
-    const isAlias =
-      schema === undefined && this.#levels.some(({ aliases }) => aliases.includes(name.toLowerCase()));
+    // Of `database.schema.table`, the last two parts are kept.
+    for (; this.#text(1) === '.' && this.#token(2)?.word !== undefined; this.#at += 2)
+      schema = normalizeName(this.#text(0));
+    const name = normalizeName(this.#text(0));
+    const hasAs = this.#keyword(1) === 'as';
     level.nextAction = undefined;
+    const isQueryName =
+      schema === undefined && this.#levels.some(({ queryNames }) => queryNames.includes(name.toLowerCase()));
     const isFunction = action === 'read' && this.#text(1) === '(' && level.verb !== 'copy';
     if (isFunction) this.#readName();
-    else if (action !== 'read' || !isAlias) {
+    else if (action !== 'read' || !isQueryName) {
       const use: TableUse = schema === undefined ? [action, name] : [action, name, schema];
       this.tables.push(use);
-      level.joined.push({
-        use,
-        names: [name.toLowerCase(), this.#token(this.#keyword(1) === 'as' ? 2 : 1)?.word],
-      });
+      level.joined.push({ use, names: [name.toLowerCase(), this.#token(hasAs ? 2 : 1)?.word] });
     }
     if (action !== 'insert') return;
     this.#part.kind = 'write';
-    level.clause = '';
-    const open = this.#keyword(1) === 'as' ? 3 : 1;
-    if (!QUERY.test(this.#keyword(open + 1)))
-      level.columns = this.#listItems(open).map((item) => this.#token(item)?.word ?? '');
+    level.clause = 'other';
+    // The brackets in `INSERT INTO t [AS alias] (…)` hold either the columns or a query.
+    const bracket = hasAs ? 3 : 1;
+    if (!BEGINS_QUERY.test(this.#keyword(bracket + 1)))
+      level.columns = this.#listItems(bracket).map((item) => this.#token(item)?.word ?? '');
   }
 
   /** Reads a word that is no keyword here: the name of a column, of a function, or of a query after WITH. */
   #readName(): void {
     const level = this.#level;
     const name = this.#token(0)?.word ?? '';
-    const next = this.#text(1);
-    if (level.clause === 'with' && /^(?:with|recursive|,)$/i.test(this.#text(-1))) {
-      level.pending = name;
-      if (level.isRecursive === true) level.aliases.push(name);
-    } else if (level.verb === 'delete' && level.listAction === undefined) {
-      if (!BEFORE_TABLE.test(this.#keyword(0))) level.targets.push(name);
-    } else if (next === '(') {
-      if (!BEFORE_BRACKET.test(this.#keyword(0)) && this.#keyword(-1) !== 'as')
+    const definesQuery = level.clause === 'with' && /^(?:with|recursive|,)$/i.test(this.#text(-1));
+    const isBetweenDeleteAndFrom = level.verb === 'delete' && level.listAction === undefined;
+    if (definesQuery) {
+      level.pendingQueryName = name;
+      if (level.isRecursive === true) level.queryNames.push(name);
+    } else if (isBetweenDeleteAndFrom) {
+      if (!TABLE_MODIFIER.test(this.#keyword(0))) level.targets.push(name);
+    } else if (this.#text(1) === '(') {
+      if (!NOT_A_FUNCTION.test(this.#keyword(0)) && this.#keyword(-1) !== 'as')
         this.#part.functions.push(name);
-    } else if (next === '=') {
-      let start = 0;
-      // Goes back to the beginning of a qualified name, such as `t.balance`.
-      while (this.#text(start - 1) === '.') start -= 2;
-      const isAssigned = level.clause === 'set' && /^(?:set|update|,)$/i.test(this.#text(start - 1));
-      if (isAssigned) level.targets.push(start === 0 ? '' : (this.#token(-2)?.word ?? ''));
-      if (isAssigned || level.clause !== 'set') this.#addValue(isAssigned ? 'sets' : 'picks', name, 2);
+    } else if (this.#text(1) === '=') {
+      if (level.clause === 'set') this.#readAssignment(name);
+      else this.#addValue('picks', name, 2);
     } else if (this.#keyword(1) === 'in' && name !== 'not')
       for (const item of this.#listItems(2)) this.#addValue('picks', name, item);
+  }
+
+  /** Reads `t.column = value` after SET. It skips a comparison inside a value, as in `CASE WHEN column = 1`. */
+  #readAssignment(column: string): void {
+    let nameStart = 0;
+    while (this.#text(nameStart - 1) === '.') nameStart -= 2;
+    if (!/^(?:set|update|,)$/i.test(this.#text(nameStart - 1))) return;
+    const table = nameStart === 0 ? undefined : this.#token(-2)?.word;
+    this.#level.targets.push(table ?? UNKNOWN_TABLE);
+    this.#addValue('sets', column, 2);
   }
 
   /** The offsets at which the items of a list in brackets begin. Empty if no list opens here. */
@@ -428,11 +436,16 @@ class Reader {
   }
 }
 
+function normalizeName(text: string): string {
+  return /^["`]/.test(text) ? text.slice(1, -1).replaceAll('""', '"') : text.toLowerCase();
+}
+
 /** `with` also stands for the other prefixes of a statement: EXPLAIN ANALYZE, and MariaDB's SET STATEMENT … FOR. */
 function nameVerb(words: readonly string[]): string {
   const [first = 'with', second] = words;
   if (first === 'rollback' && words.includes('to')) return 'savepoint';
   if (first === 'xa' && second === 'rollback') return 'rollback';
+  // MariaDB's BEGIN NOT ATOMIC runs a block of code.
   if (first === 'begin' && second === 'not') return 'call';
   if ((first === 'set' && second === 'statement') || (first === 'explain' && second === 'analyze'))
     return 'with';

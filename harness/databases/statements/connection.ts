@@ -23,6 +23,7 @@ const SILENT_MS = 1000;
 const LEADING_COMMENTS = /^(?:\/\*.*?\*\/ ?)+/;
 const NOTHING = { bytes: Buffer.alloc(0), delayMs: 0 };
 
+export type TroubleKind = StatementTrouble['kind'];
 type Draft = { -readonly [Field in keyof LiveStatement]: LiveStatement[Field] };
 
 export interface ConnectionOptions {
@@ -35,12 +36,8 @@ export interface ConnectionOptions {
   readonly login?: LoginFilter | undefined;
   readonly getEffects: GetEffects;
   readonly getSteering: () => Steering | undefined;
-  /** Returns the trouble of this kind that is to be injected now, if any. Only a commit has a shape and a doubt. */
-  readonly take: (
-    kind: StatementTrouble['kind'],
-    shape?: string,
-    doubt?: string,
-  ) => StatementTrouble | undefined;
+  /** If a fault of this kind is due, counts it and returns its trouble. Only a commit has a shape and a doubt. */
+  readonly tryFault: (kind: TroubleKind, shape?: string, doubt?: string) => StatementTrouble | undefined;
   /** Called when a statement has got its reply, or never will. */
   readonly record: (statement: LiveStatement, checksum?: number, source?: string) => void;
 }
@@ -64,7 +61,7 @@ export class DatabaseConnection extends Relay implements Steerable {
   readonly #options: ConnectionOptions;
   #framing: Framing;
   /** The statements without a reply, each with the position of its last byte in the stream. */
-  readonly #open: { readonly statement: Draft; readonly end: number; readonly sent: Sent }[] = [];
+  readonly #awaitingReply: { readonly statement: Draft; readonly end: number; readonly sent: Sent }[] = [];
   /** The first words of the statements that the open transaction has run. */
   readonly #verbs = new Set<string>();
   readonly #ports: string;
@@ -99,7 +96,7 @@ export class DatabaseConnection extends Relay implements Steerable {
   /** Whether the connection has been used, and waits for its next statement outside a transaction. */
   get isIdle(): boolean {
     if (this.#isEnding || this.heardMs === undefined) return false;
-    return !this.isInTransaction && (this.#open.length === 0 || now() - this.#activeMs > SILENT_MS);
+    return !this.isInTransaction && (this.#awaitingReply.length === 0 || now() - this.#activeMs > SILENT_MS);
   }
 
   /** Tells one type of transaction from another, as in `BEGIN SELECT UPDATE`. Empty while none is open. */
@@ -119,12 +116,12 @@ export class DatabaseConnection extends Relay implements Steerable {
 
   /** Shows a new steering the statements that await a reply, such as the blocking command of an idle worker. */
   introduce(steering: Steering): void {
-    for (const { statement, sent } of this.#open) steering.begin(statement, sent, this);
+    for (const { statement, sent } of this.#awaitingReply) steering.begin(statement, sent, this);
   }
 
   /** Records the statements that have no reply. */
   flush(): void {
-    for (const { statement, end } of this.#open.splice(0)) {
+    for (const { statement, end } of this.#awaitingReply.splice(0)) {
       const status = end > this.#forwardedBytes ? 'unsent' : 'missing';
       this.#options.record(Object.assign(statement, withoutReply(status)));
     }
@@ -143,28 +140,26 @@ export class DatabaseConnection extends Relay implements Steerable {
     if (way === 'back') return;
     const before = this.#forwardedBytes;
     this.#forwardedBytes += count;
-    for (const { statement, end } of this.#open)
+    for (const { statement, end } of this.#awaitingReply)
       if (end > before && end <= this.#forwardedBytes) statement.atMs = now();
   }
 
   #passRequest(bytes: Buffer): { bytes: Buffer; delayMs: number } {
-    const { from, number: connection, take, random, login, getSteering } = this.#options;
-    const framed = this.#read((framing) => framing.sent(bytes));
-    const isInside = this.#framing.isInTransaction;
-    let isBroken = framed.length > 0 && isInside && take('transaction') !== undefined;
-    const delayMs = framed.length === 0 || isBroken ? 0 : random.next() * (take('delay')?.delayMs ?? 0);
+    const { from, number: connection, tryFault, random, login, getSteering } = this.#options;
+    const framed = this.#parseOrFallBack((framing) => framing.sent(bytes));
+    let isBroken =
+      framed.length > 0 && this.#framing.isInTransaction && tryFault('transaction') !== undefined;
+    const delayMs = framed.length === 0 || isBroken ? 0 : random.next() * (tryFault('delay')?.delayMs ?? 0);
     const fault = describeRequestFault(isBroken, delayMs);
     const continues = this.isInTransaction;
     const start = this.#arrivedBytes + this.#removedBytes;
     const span = [start, start + bytes.length] as const;
     this.#arrivedBytes += bytes.length;
-    const preparing = login?.prepare(
-      bytes,
-      framed.map(({ text }) => text),
-    );
+    const texts = framed.map(({ text }) => text);
+    const preparing = login?.prepare(bytes, texts);
     if (preparing !== undefined) this.holdUntil(preparing);
     const steering = getSteering();
-    const isAlone = this.#open.length + framed.length === 1;
+    const isAlone = this.#awaitingReply.length + framed.length === 1;
     for (const { text, reading, source, database } of framed) {
       const statement = {
         atMs: now(),
@@ -179,7 +174,7 @@ export class DatabaseConnection extends Relay implements Steerable {
       const position = { ports: this.#ports, bytes: span };
       positions.set(statement, position);
       const sent = { reading, source, database, backend: this.#framing.backend, ...position };
-      this.#open.push({ statement, end: this.#arrivedBytes, sent });
+      this.#awaitingReply.push({ statement, end: this.#arrivedBytes, sent });
       if (steering?.begin(statement, sent, this, isAlone) === true) isBroken = true;
     }
     if (!isBroken) return { bytes, delayMs };
@@ -188,33 +183,31 @@ export class DatabaseConnection extends Relay implements Steerable {
   }
 
   #passReply(bytes: Buffer): { bytes: Buffer; delayMs: number } {
-    const { take, random, record, getSteering } = this.#options;
+    const { tryFault, random, record, getSteering } = this.#options;
     this.heardMs = now();
     this.#receivedBytes += bytes.length;
-    const replies = this.#read((framing) => framing.received(bytes, getSteering() !== undefined));
+    const replies = this.#parseOrFallBack((framing) => framing.received(bytes, getSteering() !== undefined));
     let isLost = false;
-    for (const [at, { statement }] of this.#open.slice(0, replies.length).entries()) {
+    for (const [at, { statement }] of this.#awaitingReply.slice(0, replies.length).entries()) {
       this.#verbs.add(statement.text.replace(LEADING_COMMENTS, '').split(' ', 1)[0]);
       if (getSteering()?.receive(statement, replies[at].reply, this) === true) isLost = true;
     }
+    // A trouble loses only a reply that may report a commit, because then the application cannot know the outcome.
     const hasCommit = replies.some(({ isCommit }) => isCommit);
     const doubts = hasCommit ? [] : [...new Set(replies.flatMap(({ doubt }) => doubt ?? []))];
     const mayHaveCommit = hasCommit || doubts.length > 0;
-    isLost ||= mayHaveCommit && take('commit', this.shape, doubts.sort().join(' ')) !== undefined;
+    isLost ||= mayHaveCommit && tryFault('commit', this.shape, doubts.sort().join(' ')) !== undefined;
     if (mayHaveCommit || !this.#framing.isInTransaction) this.#verbs.clear();
-    const isCut = !isLost && replies.length > 0 && bytes.length > 1 && take('reply') !== undefined;
+    const isCut = !isLost && replies.length > 0 && bytes.length > 1 && tryFault('reply') !== undefined;
     let fault: string | undefined;
     if (isLost) fault = 'reply lost';
     else if (isCut) fault = 'reply cut';
     for (const { outcome, reply, checksum } of replies) {
-      const { statement, sent } = this.#open.shift() ?? {};
+      const { statement, sent } = this.#awaitingReply.shift() ?? {};
       if (statement === undefined) continue;
       if (fault === undefined) (positions.get(statement) as Position).received = this.#receivedBytes;
-      record(
-        Object.assign(statement, { outcome, reply, fault: fault ?? statement.fault }),
-        checksum,
-        sent?.source,
-      );
+      Object.assign(statement, { outcome, reply, fault: fault ?? statement.fault });
+      record(statement, checksum, sent?.source);
     }
     if (fault === undefined) return { bytes, delayMs: 0 };
     this.#isEnding = true;
@@ -224,7 +217,7 @@ export class DatabaseConnection extends Relay implements Steerable {
   }
 
   /** A stream that turns out to be encrypted, or of another protocol, is treated as bytes from then on. */
-  #read<T>(parse: (framing: Framing) => T[]): T[] {
+  #parseOrFallBack<T>(parse: (framing: Framing) => T[]): T[] {
     try {
       return parse(this.#framing);
     } catch {

@@ -24,7 +24,7 @@ import type { Statement } from '../../history/external/statement.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { LoginFilter } from '../login-filter.ts';
-import { DatabaseConnection, findPosition } from './connection.ts';
+import { DatabaseConnection, type TroubleKind, findPosition } from './connection.ts';
 import type { Effects } from '../framing.ts';
 import { PROTOCOLS, type Wire } from '../wire.ts';
 import { Steering } from './steering.ts';
@@ -128,14 +128,10 @@ export class StatementProxy {
   /** Whether a trouble of commits should go on, because it is not done with a shape that the instances are using. */
   awaitsCommit(isPatient = false): boolean {
     return [...this.#active.values()].some(({ trouble: { kind, from }, turns }) => {
+      if (kind !== 'commit') return false;
       const shapes = from.flatMap((instance) => this.#listConnections(instance)).map(({ shape }) => shape);
-      return (
-        kind === 'commit' &&
-        turns.awaits(
-          shapes.filter((shape) => shape !== ''),
-          isPatient,
-        )
-      );
+      const openShapes = shapes.filter((shape) => shape !== '');
+      return turns.awaits(openShapes, isPatient);
     });
   }
 
@@ -229,12 +225,8 @@ export class StatementProxy {
   #record(statement: Statement, source: string | undefined): void {
     this.#statements.push(statement);
     if (statement.reply?.rows !== 0 || this.#earlyPolls.size >= EARLY_POLLS_MAX) return;
-    const {
-      takesWork,
-      template,
-      pollName = template,
-    } = PROTOCOLS[this.#wire].readTraits(statement.text, source);
-    if (takesWork === true) this.#earlyPolls.add(pollName);
+    const { takesWork, template, pollName } = PROTOCOLS[this.#wire].readTraits(statement.text, source);
+    if (takesWork === true) this.#earlyPolls.add(pollName ?? template);
   }
 
   #listConnections(from: NodeId): DatabaseConnection[] {
@@ -258,7 +250,7 @@ export class StatementProxy {
       login: this.createLoginFilter?.(),
       getEffects: () => this.#effects,
       getSteering: () => this.#steering,
-      take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),
+      tryFault: (kind, shape, doubt) => this.#tryFault(kind, from, shape, doubt),
       record: (statement, checksum, source) => {
         if (this.#steering === undefined) this.#record(statement, source);
         else this.#steering.end(statement, findPosition(statement), checksum);
@@ -268,12 +260,13 @@ export class StatementProxy {
     accepted?.(connection);
     const lost = this.#turnedAway.get(from);
     if (lost !== undefined) this.#turnedAway.set(from, lost + 1);
+    // Without a port, `open` resets the connection.
     connection.open(lost === undefined ? this.#database.port : undefined, this.#database.host);
     return connection;
   }
 
   /** Decides whether to inject a fault of this kind now. If so, counts the fault and returns its trouble. */
-  #take(kind: StatementTrouble['kind'], from: NodeId, verbs = '', doubt = ''): StatementTrouble | undefined {
+  #tryFault(kind: TroubleKind, from: NodeId, verbs = '', doubt = ''): StatementTrouble | undefined {
     const isCertain = doubt === '';
     const shape = isCertain ? verbs : `${verbs} (${doubt})`;
     this.#hasWrites ||= kind === 'commit' && isCertain;
@@ -282,6 +275,7 @@ export class StatementProxy {
       const count = isCertain ? certain : doubtful;
       const isTooSoon = kind !== 'delay' && performance.now() - count.lastMs < BREAK_GAP_MS;
       const turn = turns.meet(shape);
+      // A shape's first fault is injected at once, a later turn waits for the gap, and any other also needs chance.
       if (turn !== 'first' && isTooSoon) continue;
       if (turn === 'none' && !this.#random.chance(trouble.share)) continue;
       if (kind !== 'delay' && this.follower?.mayBreak() === false) continue;
@@ -295,6 +289,6 @@ export class StatementProxy {
 
   #breakIdle(): void {
     for (const connection of this.#random.shuffle([...this.#proxy.connections]))
-      if (connection.isIdle && this.#take('idle', connection.from) !== undefined) connection.break();
+      if (connection.isIdle && this.#tryFault('idle', connection.from) !== undefined) connection.break();
   }
 }

@@ -26,7 +26,7 @@ export type Sent = Pick<TracedStatement, 'reading' | 'database' | 'backend' | 'p
 export type LiveStatement = Statement & { readonly reply: Reply };
 type TraceFields = Omit<TracedStatement, keyof Statement> & Pick<TracedStatement, 'reading'>;
 
-interface Latest {
+interface LatestStatement {
   readonly id: number;
   /** The latest write of the connection's transaction. */
   readonly write: { readonly template: string; readonly statement: LiveStatement } | undefined;
@@ -38,10 +38,10 @@ const now = (): number => performance.timeOrigin + performance.now();
 export class Steering {
   readonly #protocol: WireProtocol;
   /** The statements that are open, or have ended since the last `take`. */
-  readonly #pending = new Map<LiveStatement, TraceFields>();
-  readonly #latest = new Map<Steerable, Latest>();
+  readonly #traces = new Map<LiveStatement, TraceFields>();
+  readonly #latest = new Map<Steerable, LatestStatement>();
   readonly #gated = new Map<LiveStatement, Steerable>();
-  #gate: readonly string[] = [];
+  #gatedPolls: readonly string[] = [];
   #breakpoint: Breakpoint | undefined;
   #occurrences = 0;
   #held: Steerable | undefined;
@@ -70,13 +70,13 @@ export class Steering {
   }
 
   setGate(names: readonly string[]): void {
-    this.#gate = names;
-    for (const statement of this.#gated.keys()) if (!this.#mustWait(statement)) this.#release(statement);
+    this.#gatedPolls = names;
+    for (const statement of this.#gated.keys()) if (!this.#isGatedPoll(statement)) this.#release(statement);
   }
 
   admit(id: number): void {
     for (const statement of this.#gated.keys())
-      if (this.#pending.get(statement)?.id === id) this.#release(statement);
+      if (this.#traces.get(statement)?.id === id) this.#release(statement);
   }
 
   /**
@@ -100,7 +100,7 @@ export class Steering {
     // A breakpoint on the claim of a job counts only polls that find one, so `receive` decides about it.
     const isAtBreakpoint = breakpoint?.isClaim !== true && this.#countOccurrence(template);
     const trace = { id: ++this.#lastId, template, pollName, traits, isAtBreakpoint, isOpen: true, ...sent };
-    this.#pending.set(statement, trace);
+    this.#traces.set(statement, trace);
     // Redis has MULTI only for writes.
     const isMulti = kind === 'begin' && !isSql;
     const takesLocks = kind === 'write' || isMulti || tables.some(([action]) => action === 'lock');
@@ -110,7 +110,7 @@ export class Steering {
     });
     if (isAtBreakpoint && breakpoint?.action === 'break') return true;
     const isHeld = isAtBreakpoint && breakpoint?.action !== 'lose';
-    const isGated = !isHeld && isAlone && this.#mustWait(statement) && !isBlocking(trace);
+    const isGated = !isHeld && isAlone && this.#isGatedPoll(statement) && !isBlocking(trace);
     if (isHeld) this.#held = connection;
     if (isGated) this.#gated.set(statement, connection);
     if (isHeld || isGated) connection.hold(true);
@@ -119,10 +119,10 @@ export class Steering {
 
   /** Call before the reply is forwarded. Returns whether it must be lost. */
   receive(statement: LiveStatement, reply: Reply, connection: Steerable): boolean {
-    const trace = this.#pending.get(statement);
+    const trace = this.#traces.get(statement);
     if (trace === undefined) return false;
     // A blocking command reaches the server before its job exists, so the gate holds the reply instead.
-    if (this.#mustWait(statement) && isBlocking(trace) && reply.rows !== 0) {
+    if (this.#isGatedPoll(statement) && isBlocking(trace) && reply.rows !== 0) {
       this.#gated.set(statement, connection);
       connection.hold(true, 'back');
     }
@@ -130,12 +130,12 @@ export class Steering {
     const hasClaimedJob = this.#breakpoint.isClaim === true && reply.rows !== 0;
     const isAtClaimBreakpoint = hasClaimedJob && this.#countOccurrence(trace.template);
     if (!isAtClaimBreakpoint) return trace.isAtBreakpoint;
-    this.#pending.set(statement, { ...trace, isAtBreakpoint: true });
+    this.#traces.set(statement, { ...trace, isAtBreakpoint: true });
     return true;
   }
 
   end(statement: LiveStatement, position?: Position, checksum?: number): void {
-    const trace = this.#pending.get(statement);
+    const trace = this.#traces.get(statement);
     if (trace !== undefined) Object.assign(trace, position, { checksum, isOpen: false, endedMs: now() });
   }
 
@@ -145,19 +145,21 @@ export class Steering {
   }
 
   take(): Trace {
-    // A client of Redis may share its connection between a worker and the requests.
+    // A Redis client may share one connection between a worker and requests, which a gated poll must not block.
     for (const [statement, { hasQueue }] of this.#gated)
       if (hasQueue && !this.#protocol.isSql) this.#release(statement);
-    const statements = [...this.#pending].map(([statement, trace]): TracedStatement => {
+    const statements = [...this.#traces].map(([statement, trace]): TracedStatement => {
       if (this.#gated.has(statement)) return { ...statement, ...trace, isOpen: true, isGated: true };
-      if (!trace.isOpen) this.#pending.delete(statement);
+      if (!trace.isOpen) this.#traces.delete(statement);
+      // A blocking command takes effect when it returns, which may be long after it was sent.
       const atMs = isBlocking(trace) ? trace.endedMs : undefined;
       return Object.assign({}, statement, trace, { atMs: atMs ?? statement.atMs });
     });
-    const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, write }]) =>
-      isInTransaction && write !== undefined ? id : [],
+    const inTransaction = [...this.#latest].flatMap(([{ isInTransaction }, latest]) =>
+      isInTransaction ? latest : [],
     );
-    const unended = [...this.#latest].flatMap(([{ isInTransaction }, { id }]) => (isInTransaction ? id : []));
+    const unended = inTransaction.map(({ id }) => id);
+    const uncommitted = inTransaction.filter(({ write }) => write !== undefined).map(({ id }) => id);
     return { statements, uncommitted, unended, hasQueue: this.#held?.hasQueue === true };
   }
 
@@ -168,21 +170,21 @@ export class Steering {
     return this.#occurrences === this.#breakpoint.occurrence;
   }
 
-  #mustWait(statement: LiveStatement): boolean {
-    return this.#gate.some((name) => name === this.#pending.get(statement)?.pollName);
+  #isGatedPoll(statement: LiveStatement): boolean {
+    return this.#gatedPolls.some((name) => name === this.#traces.get(statement)?.pollName);
   }
 
   #release(statement: LiveStatement): void {
     const connection = this.#gated.get(statement);
-    const trace = this.#pending.get(statement);
+    const trace = this.#traces.get(statement);
     this.#gated.delete(statement);
-    if (trace?.isOpen === false) this.#pending.set(statement, { ...trace, endedMs: now() });
+    if (trace?.isOpen === false) this.#traces.set(statement, { ...trace, endedMs: now() });
     connection?.hold(false, isBlocking(trace) ? 'back' : 'forth');
   }
 }
 
 /** All commits have the same text, so a commit's template names its transaction's last write. */
-function nameCommit(write: Latest['write']): string {
+function nameCommit(write: LatestStatement['write']): string {
   if (write === undefined) return 'commit after reads';
   return `commit after ${write.template}${write.statement.reply.rows === 0 ? ' in vain' : ''}`;
 }

@@ -42,7 +42,7 @@ export async function raiseBarrier(project: string, site: BarrierSite): Promise<
 class ApplicationBarrier implements Barrier {
   readonly closedPorts: readonly number[];
   readonly #site: BarrierSite;
-  readonly #named: readonly NamedAddress[];
+  readonly #namedAddresses: readonly NamedAddress[];
   readonly #enclose: Enclose;
   readonly #exposure: UsageError | undefined;
   /** These routes name no servers, so connections are only recognized and refused, and never redirected. */
@@ -60,7 +60,7 @@ class ApplicationBarrier implements Barrier {
     exposure: UsageError | undefined,
   ) {
     this.#site = site;
-    this.#named = named;
+    this.#namedAddresses = named;
     this.#enclose = enclose;
     this.#exposure = exposure;
     const kinds = Object.fromEntries(named.flatMap(({ kind, to }) => (to ? [[to.endpoint, kind]] : [])));
@@ -147,7 +147,7 @@ class ApplicationBarrier implements Barrier {
 
   #suggestRemedy(caller: string, foreign: Foreign): string {
     const port = 'address' in foreign ? /\d+$/.exec(foreign.address)?.[0] : undefined;
-    const source = this.#named.find(
+    const source = this.#namedAddresses.find(
       ({ to, isHint }) => !isHint && port !== undefined && to?.endpoint === port,
     )?.source;
     const origin = source === undefined ? '' : `That address is ${source}. `;

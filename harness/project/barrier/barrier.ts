@@ -140,8 +140,6 @@ export function explainBarrierFailure(output: string): string | undefined {
 
 export function explainSelfTest(errors: string): string {
   const known = OBSTACLES.find(([pattern]) => pattern.test(errors))?.[1];
-  return (
-    known ??
-    `its self-test has failed: ${/^.*(?:Error|failed).*/m.exec(errors)?.[0] ?? 'no connection arrived'}`
-  );
+  const firstError = /^.*(?:Error|failed).*/m.exec(errors)?.[0];
+  return known ?? `its self-test has failed: ${firstError ?? 'no connection arrived'}`;
 }

@@ -25,36 +25,34 @@ const PATH_BYTES_MAX = 4096;
 const STDERR_DESCRIPTOR = 2;
 const OPEN_HOW_FLAGS_BYTES = 4;
 
-// These functions build the `changes` of a call. `position` is the index of the argument that has the path. `path`
-// follows a final symbolic link, and `entry` means the link itself. With `…At`, the argument before the path is the
-// descriptor of the folder that it is relative to.
-const path =
-  (action: Action, position: number): ListChanges =>
-  (call) =>
-    describePath(call, action, { position });
-const entry =
-  (action: Action, position: number): ListChanges =>
-  (call) =>
-    describePath(call, action, { position, followsLink: false });
-const entryAt =
-  (action: Action, position: number): ListChanges =>
-  (call) =>
-    describePath(call, action, { position, hasFolder: true, followsLink: false });
-const touchAt =
-  (flagsPosition?: number): ListChanges =>
-  (call) => {
-    const followsLink = flagsPosition === undefined || (call.readInteger(flagsPosition) & AT.noFollow) === 0;
-    return describePath(call, 'touch', { position: 1, hasFolder: true, followsLink });
-  };
-const both =
-  (first: ListChanges, second: ListChanges): ListChanges =>
-  (call) => [...first(call), ...second(call)];
-const open =
-  (position: number, readFlags: (call: HeldCall) => number): ListChanges =>
-  (call) => {
+/** An argument of a call that holds a path. */
+interface PathArgument {
+  readonly action: Action;
+  readonly position: number;
+  /** Whether the previous argument is the descriptor of the folder that the path is relative to. */
+  readonly hasFolder?: boolean;
+  /** Whether the call changes a final symbolic link itself, and not the link's target. */
+  readonly isEntry?: boolean;
+  /** The position of flags that may say the same, with AT_SYMLINK_NOFOLLOW. */
+  readonly flagsAt?: number;
+}
+
+const path = (action: Action, position: number): PathArgument => ({ action, position });
+const entry = (action: Action, position: number): PathArgument => ({ action, position, isEntry: true });
+const entryAt = (action: Action, at: number): PathArgument => ({ ...entry(action, at), hasFolder: true });
+const TOUCH_AT: PathArgument = { action: 'touch', position: 1, hasFolder: true };
+
+function onPaths(...paths: PathArgument[]): ListChanges {
+  return (call) => paths.flatMap((argument) => describePath(call, argument));
+}
+
+function onOpen(position: number, readFlags: (call: HeldCall) => number): ListChanges {
+  return (call) => {
     const action = findOpenAction(readFlags(call));
-    return action === undefined ? [] : describePath(call, action, { position, hasFolder: position > 0 });
+    return action === undefined ? [] : describePath(call, { action, position, hasFolder: position > 0 });
   };
+}
+
 /** A call that changes the open file in this argument. A sequential write uses the descriptor's current offset. */
 const onFile = (action: Action | 'sequential write', position = 0): Omit<FileCall, 'numbers'> => ({
   descriptor: position,
@@ -62,18 +60,18 @@ const onFile = (action: Action | 'sequential write', position = 0): Omit<FileCal
 });
 
 const FILE_CALLS: Record<string, FileCall> = {
-  open: { numbers: [2], anyBits: [[1, OPEN_CHANGES]], changes: open(0, (call) => call.readInteger(1)) },
+  open: { numbers: [2], anyBits: [[1, OPEN_CHANGES]], changes: onOpen(0, (call) => call.readInteger(1)) },
   openat: {
     numbers: [257, 56],
     anyBits: [[2, OPEN_CHANGES]],
-    changes: open(1, (call) => call.readInteger(2)),
+    changes: onOpen(1, (call) => call.readInteger(2)),
   },
   openat2: {
     numbers: [437, 437],
-    changes: open(1, (call) => call.read(2, OPEN_HOW_FLAGS_BYTES).readInt32LE()),
+    changes: onOpen(1, (call) => call.read(2, OPEN_HOW_FLAGS_BYTES).readInt32LE()),
   },
-  creat: { numbers: [85], changes: path('replace', 0) },
-  truncate: { numbers: [76, 45], changes: path('replace', 0) },
+  creat: { numbers: [85], changes: onPaths(path('replace', 0)) },
+  truncate: { numbers: [76, 45], changes: onPaths(path('replace', 0)) },
   write: { numbers: [1, 64], ...onFile('sequential write') },
   writev: { numbers: [20, 66], ...onFile('sequential write') },
   sendfile: { numbers: [40, 71], ...onFile('sequential write') },
@@ -92,35 +90,35 @@ const FILE_CALLS: Record<string, FileCall> = {
     ],
     ...onFile('write', 4),
   },
-  unlink: { numbers: [87], changes: entry('remove', 0) },
-  rmdir: { numbers: [84], changes: entry('remove', 0) },
-  unlinkat: { numbers: [263, 35], changes: entryAt('remove', 1) },
-  rename: { numbers: [82], changes: both(entry('move', 0), entry('move', 1)) },
-  renameat: { numbers: [264, 38], changes: both(entryAt('move', 1), entryAt('move', 3)) },
-  renameat2: { numbers: [316, 276], changes: both(entryAt('move', 1), entryAt('move', 3)) },
-  link: { numbers: [86], changes: both(entry('touch', 0), entry('create', 1)) },
-  linkat: { numbers: [265, 37], changes: both(entryAt('touch', 1), entryAt('create', 3)) },
-  symlink: { numbers: [88], changes: entry('create', 1) },
-  symlinkat: { numbers: [266, 36], changes: entryAt('create', 2) },
-  mknod: { numbers: [133], changes: entry('create', 0) },
-  mknodat: { numbers: [259, 33], changes: entryAt('create', 1) },
-  chmod: { numbers: [90], changes: path('touch', 0) },
+  unlink: { numbers: [87], changes: onPaths(entry('remove', 0)) },
+  rmdir: { numbers: [84], changes: onPaths(entry('remove', 0)) },
+  unlinkat: { numbers: [263, 35], changes: onPaths(entryAt('remove', 1)) },
+  rename: { numbers: [82], changes: onPaths(entry('move', 0), entry('move', 1)) },
+  renameat: { numbers: [264, 38], changes: onPaths(entryAt('move', 1), entryAt('move', 3)) },
+  renameat2: { numbers: [316, 276], changes: onPaths(entryAt('move', 1), entryAt('move', 3)) },
+  link: { numbers: [86], changes: onPaths(entry('touch', 0), entry('create', 1)) },
+  linkat: { numbers: [265, 37], changes: onPaths(entryAt('touch', 1), entryAt('create', 3)) },
+  symlink: { numbers: [88], changes: onPaths(entry('create', 1)) },
+  symlinkat: { numbers: [266, 36], changes: onPaths(entryAt('create', 2)) },
+  mknod: { numbers: [133], changes: onPaths(entry('create', 0)) },
+  mknodat: { numbers: [259, 33], changes: onPaths(entryAt('create', 1)) },
+  chmod: { numbers: [90], changes: onPaths(path('touch', 0)) },
   fchmod: { numbers: [91, 52], ...onFile('touch') },
-  fchmodat: { numbers: [268, 53], changes: touchAt() },
-  fchmodat2: { numbers: [452, 452], changes: touchAt(3) },
-  chown: { numbers: [92], changes: path('touch', 0) },
-  lchown: { numbers: [94], changes: entry('touch', 0) },
+  fchmodat: { numbers: [268, 53], changes: onPaths(TOUCH_AT) },
+  fchmodat2: { numbers: [452, 452], changes: onPaths({ ...TOUCH_AT, flagsAt: 3 }) },
+  chown: { numbers: [92], changes: onPaths(path('touch', 0)) },
+  lchown: { numbers: [94], changes: onPaths(entry('touch', 0)) },
   fchown: { numbers: [93, 55], ...onFile('touch') },
-  fchownat: { numbers: [260, 54], changes: touchAt(4) },
-  utime: { numbers: [132], changes: path('touch', 0) },
-  utimes: { numbers: [235], changes: path('touch', 0) },
-  futimesat: { numbers: [261], changes: touchAt() },
-  utimensat: { numbers: [280, 88], changes: touchAt(3) },
-  setxattr: { numbers: [188, 5], changes: path('touch', 0) },
-  lsetxattr: { numbers: [189, 6], changes: entry('touch', 0) },
+  fchownat: { numbers: [260, 54], changes: onPaths({ ...TOUCH_AT, flagsAt: 4 }) },
+  utime: { numbers: [132], changes: onPaths(path('touch', 0)) },
+  utimes: { numbers: [235], changes: onPaths(path('touch', 0)) },
+  futimesat: { numbers: [261], changes: onPaths(TOUCH_AT) },
+  utimensat: { numbers: [280, 88], changes: onPaths({ ...TOUCH_AT, flagsAt: 3 }) },
+  setxattr: { numbers: [188, 5], changes: onPaths(path('touch', 0)) },
+  lsetxattr: { numbers: [189, 6], changes: onPaths(entry('touch', 0)) },
   fsetxattr: { numbers: [190, 7], ...onFile('touch') },
-  removexattr: { numbers: [197, 14], changes: path('touch', 0) },
-  lremovexattr: { numbers: [198, 15], changes: entry('touch', 0) },
+  removexattr: { numbers: [197, 14], changes: onPaths(path('touch', 0)) },
+  lremovexattr: { numbers: [198, 15], changes: onPaths(entry('touch', 0)) },
   fremovexattr: { numbers: [199, 16], ...onFile('touch') },
 };
 
@@ -133,11 +131,8 @@ const CALLS_BY_NUMBER = new Map(HELD_FILE_CALLS.map((call) => [call.number, call
 export function checkFileCall(call: HeldCall, directory: string): Outcome {
   const phase = readPhase(directory);
   if (phase === undefined) return 'proceed';
-  const ruling = checkCall(listChanges(call), {
-    directory,
-    phase,
-    findPid: () => findProcessId(call.thread),
-  });
+  const findPid = (): number => findProcessId(call.thread);
+  const ruling = checkCall(listChanges(call), { directory, phase, findPid });
   return { allow: 'proceed' as const, skip: 0, forbid: -constants.errno.EACCES }[ruling];
 }
 
@@ -152,15 +147,9 @@ function listChanges(call: HeldCall): FileChange[] {
   }
 }
 
-function describePath(
-  call: HeldCall,
-  action: Action,
-  {
-    position,
-    hasFolder = false,
-    followsLink = true,
-  }: { position: number; hasFolder?: boolean; followsLink?: boolean },
-): FileChange[] {
+function describePath(call: HeldCall, argument: PathArgument): FileChange[] {
+  const { action, position, hasFolder = false, isEntry = false, flagsAt } = argument;
+  const hasNoFollow = flagsAt !== undefined && (call.readInteger(flagsAt) & AT.noFollow) !== 0;
   const folder = hasFolder ? call.readInteger(position - 1) : AT.workingDirectory;
   const self = `/proc/${call.thread}`;
   const from = folder === AT.workingDirectory ? `${self}/cwd` : `${self}/fd/${folder}`;
@@ -172,7 +161,7 @@ function describePath(
   if (/^\/dev\/std(?:out|err)$/.test(given)) return [];
   // These names would mean the supervisor's own descriptors.
   const name = given.replace(/^\/proc\/(?:thread-)?self(?=\/)|^\/dev(?=\/fd\/)/, self);
-  return [{ action, path: resolvePath(name, { from, followsLink }) }];
+  return [{ action, path: resolvePath(name, { from, followsLink: !isEntry && !hasNoFollow }) }];
 }
 
 function describeDescriptor(

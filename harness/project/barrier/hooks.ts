@@ -89,20 +89,21 @@ function checkWrite(socket: Socket, data: unknown): Error | undefined {
   const { remoteAddress, remotePort } = socket;
   const peer =
     remoteAddress === undefined ? undefined : { host: remoteAddress, endpoint: String(remotePort) };
-  // A pipe to a child or to the terminal has neither a destination nor a peer.
   const to = destinations.get(socket) ?? peer;
-  const server = to && formatDestination(peer ?? to);
-  const earlier = errorsByServer.get(server ?? '');
+  // A pipe to a child or to the terminal has neither a destination nor a peer.
+  if (to === undefined) return undefined;
+  const server = formatDestination(peer ?? to);
+  const earlier = errorsByServer.get(server);
   if (earlier !== undefined || guard === undefined) return earlier;
   const chunk = Array.isArray(data) ? (data[0] as { chunk: unknown }).chunk : data;
   const bytes = Buffer.from((chunk as string).slice(0, HANDSHAKE_BYTES_MAX));
-  const foreign = to && !isOwn(to, guard) ? identifyDatabase(to, bytes, guard.routes) : undefined;
+  const foreign = isOwn(to, guard) ? undefined : identifyDatabase(to, bytes, guard.routes);
   if (foreign === undefined) {
     checkedSockets.add(socket);
     return undefined;
   }
   const error = guard.refuse(foreign);
-  errorsByServer.set(String(server), error);
+  errorsByServer.set(server, error);
   return error;
 }
 
@@ -110,11 +111,8 @@ function checkNativeCall(title: string, ports: readonly number[]): Error | undef
   const guard = findGuard();
   const isOwnPort = (address: string): boolean => ports.includes(hostAndPort(address).port);
   if (guard === undefined || guard.listOwnAddresses().some(isOwnPort)) return undefined;
-  return guard.refuse({
-    cause: 'other database',
-    title: 'a database',
-    address: `the address that ${title} has got`,
-  });
+  const address = `the address that ${title} has got`;
+  return guard.refuse({ cause: 'other database', title: 'a database', address });
 }
 
 function isOwn(to: Destination, { listOwnAddresses }: HookGuard): boolean {
@@ -145,7 +143,7 @@ function guardChildren(): void {
     const channel = Array.isArray(options.stdio) ? options.stdio.indexOf('ipc') : -1;
     if (channel >= 0) env['NODE_CHANNEL_FD'] = String(channel);
     const start = guard.enclose({ command: options.file, args: options.args.slice(1), env }, descriptors);
-    // Node sets that variable again, and the barrier's process would then take the messages of `fork` for its own.
+    // Node sets NODE_CHANNEL_FD again. Unless `env` removes it, the barrier's process takes the child's messages.
     const isEnclosed = start.command !== options.file || start.args.length !== options.args.length - 1;
     const prefix = channel >= 0 && isEnclosed ? ['/usr/bin/env', '-u', 'NODE_CHANNEL_FD'] : [];
     const words = [...prefix, start.command, ...start.args];

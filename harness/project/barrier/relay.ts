@@ -123,6 +123,7 @@ export class Relay {
   async #identifyProgram(): Promise<Database | undefined> {
     const { to } = this.#plan;
     if (to.host !== '') return identifyPort(to);
+    // The server is on a Unix socket, whose peer the kernel can name.
     const { fd } = Object(Reflect.get(Object(this.#server), '_handle')) as { fd: number };
     return attempt(() => identifyProgram(new RawSocket(fd).peerPid));
   }
@@ -131,11 +132,8 @@ export class Relay {
     const { to, servers, onRedirect, onForeign } = this.#plan;
     const port = servers[kind];
     if (port === undefined || !isSupported) {
-      onForeign({
-        cause: port === undefined ? 'no server' : 'unsupported',
-        kind,
-        address: formatDestination(to),
-      });
+      const cause = port === undefined ? 'no server' : 'unsupported';
+      onForeign({ cause, kind, address: formatDestination(to) });
       this.#close();
       return;
     }

@@ -42,6 +42,7 @@ const MSG_FASTOPEN = 0x20_00_00_00;
 const { EACCES, ENOSYS, EOPNOTSUPP } = constants.errno;
 
 const ALLOW: Instruction = [OPERATION.return, ACTION.allow];
+const HOLD: Instruction = [OPERATION.return, ACTION.notify];
 const load = (offset: number): Instruction => [OPERATION.load, offset];
 const fail = (errno: number): Instruction => [OPERATION.return, ACTION.fail | errno];
 /** Runs the block if the test holds. The block must return. */
@@ -57,15 +58,10 @@ function holdFileCall({ number, anyBits = [], descriptor }: HeldFileCall): Instr
     [test, operand, 1, 0],
     ALLOW,
   ];
-  return when(
-    OPERATION.ifEqual,
-    number,
-    ...anyBits.flatMap(([position, bits]) => requireArgument(position, OPERATION.ifAnyBit, bits)),
-    ...(descriptor === undefined
-      ? []
-      : requireArgument(descriptor, OPERATION.ifAtLeast, FIRST_OWN_DESCRIPTOR)),
-    [OPERATION.return, ACTION.notify],
-  );
+  const tests = anyBits.flatMap(([position, bits]) => requireArgument(position, OPERATION.ifAnyBit, bits));
+  if (descriptor !== undefined)
+    tests.push(...requireArgument(descriptor, OPERATION.ifAtLeast, FIRST_OWN_DESCRIPTOR));
+  return when(OPERATION.ifEqual, number, ...tests, HOLD);
 }
 
 /** The other ways to connect look unsupported, so programs fall back to `connect`. */
@@ -81,7 +77,7 @@ function writeFilter(fileCalls: readonly HeldFileCall[]): Instruction[] {
   const native = [
     load(FIELD.call),
     ...when(OPERATION.ifAtLeast, FIRST_X32_CALL, fail(ENOSYS)),
-    ...HELD_CALLS.flatMap((name) => when(OPERATION.ifEqual, CALLS[name], [OPERATION.return, ACTION.notify])),
+    ...HELD_CALLS.flatMap((name) => when(OPERATION.ifEqual, CALLS[name], HOLD)),
     ...when(OPERATION.ifEqual, CALLS.io_uring_setup, fail(ENOSYS)),
     ...refuseFastOpen(CALLS.sendto, 3),
     ...refuseFastOpen(CALLS.sendmsg, 2),
@@ -89,6 +85,7 @@ function writeFilter(fileCalls: readonly HeldFileCall[]): Instruction[] {
     ...fileCalls.flatMap(holdFileCall),
     ALLOW,
   ];
+  // A 32-bit program has other call numbers, which the supervisor does not know. So it may not create sockets.
   const legacy = [
     load(FIELD.call),
     ...[...CALLS.legacySocketCalls, CALLS.io_uring_setup].flatMap((call) =>

@@ -49,6 +49,8 @@ interface Diversion {
   readonly giveUp: () => void;
 }
 
+const isUnix = ({ host }: Destination): boolean => host === '';
+
 export class Supervisor {
   readonly #settings: BarrierSettings;
   readonly #report: Report;
@@ -97,6 +99,7 @@ export class Supervisor {
     );
     if (diversion === undefined) return 'proceed';
     const { original } = diversion;
+    // getpeername(socket, address, length) gets the buffer's size in `length`, and returns the address's size there.
     const room = call.read(2, Int32Array.BYTES_PER_ELEMENT).readUInt32LE();
     call.write(1, original.subarray(0, room));
     call.write(2, encodeInteger(original.length));
@@ -124,9 +127,9 @@ export class Supervisor {
     const { host, endpoint } = to;
     const { ownHosts = ['127.0.0.1'] } = this.#settings;
     if (ownHosts.includes(host) && this.#ownPorts.has(Number(endpoint))) return true;
-    if (host === '' && SYSTEM_SOCKETS.some((path) => path.test(endpoint))) return true;
+    if (isUnix(to) && SYSTEM_SOCKETS.some((path) => path.test(endpoint))) return true;
     // In a container's network, the address means another server than it does here.
-    const isFile = host === '' && !endpoint.startsWith('\0');
+    const isFile = isUnix(to) && !endpoint.startsWith('\0');
     return (!isFile && !this.#sharesNetwork(call)) || this.#listeners.has(to, call.thread);
   }
 
@@ -146,7 +149,7 @@ export class Supervisor {
     // The user's own database is not even dialled, and need not be running.
     const willRedirect = expected !== undefined && routes.servers[expected] !== undefined;
     const server = willRedirect ? undefined : dial();
-    if (server !== undefined) await awaitConnection(server, socket.isBlocking || to.host === '');
+    if (server !== undefined) await awaitConnection(server, socket.isBlocking || isUnix(to));
     try {
       const entrance = this.#openEntrance(inode, original, server, { to, expected, dial });
       socket.connect(entrance);
@@ -156,7 +159,7 @@ export class Supervisor {
       this.#diversions.get(inode)?.giveUp();
       throw error;
     } finally {
-      if (to.host === '') attempt(() => unlinkSync(this.#unixEntrance));
+      if (isUnix(to)) attempt(() => unlinkSync(this.#unixEntrance));
     }
   }
 
@@ -167,11 +170,11 @@ export class Supervisor {
     server: Socket | undefined,
     plan: Pick<RelayPlan, 'to' | 'expected' | 'dial'>,
   ): Buffer {
-    const isUnix = plan.to.host === '';
-    const listening = RawSocket.listenAt(isUnix ? toUnixAddress(this.#unixEntrance) : toLoopback(original));
+    const isTcp = !isUnix(plan.to);
+    const listening = RawSocket.listenAt(isTcp ? toLoopback(original) : toUnixAddress(this.#unixEntrance));
     const entrance = listening.address;
     const reportPort = (port: number): void => {
-      if (!isUnix) this.#report('relays', [Number(parseAddress(entrance)?.endpoint), port]);
+      if (isTcp) this.#report('relays', [Number(parseAddress(entrance)?.endpoint), port]);
     };
     const listener = createServer(SOCKET_OPTIONS).listen({ fd: listening.descriptor });
     const giveUp = (): void => {
@@ -198,11 +201,8 @@ export class Supervisor {
       server.once('connect', () => listening.setDropping(false));
     }
     // A caller may give a longer address than its family needs, and expects the usual length back.
-    this.#diversions.set(inode, {
-      original: isUnix ? original : original.subarray(0, entrance.length),
-      entrance,
-      giveUp,
-    });
+    const trimmed = isTcp ? original.subarray(0, entrance.length) : original;
+    this.#diversions.set(inode, { original: trimmed, entrance, giveUp });
     const { servers } = this.#settings.routes;
     reportPort((plan.expected && servers[plan.expected]) ?? Number(plan.to.endpoint));
     return entrance;
@@ -237,10 +237,7 @@ function refuseUnchecked(call: HeldCall, error: unknown): Outcome {
   const errno = readErrno(error);
   if (errno === -EBADF || errno === -ENOTSOCK) return errno;
   const program = tryReadFile(`/proc/${call.thread}/comm`).trim();
-  if (program !== '')
-    writeSync(
-      2,
-      `splitbrain has refused a connection of ${program}, which it cannot check (${messageOf(error)}).\n`,
-    );
+  const message = `splitbrain has refused a connection of ${program}, which it cannot check (${messageOf(error)}).\n`;
+  if (program !== '') writeSync(2, message);
   return -EACCES;
 }

@@ -146,17 +146,14 @@ export function isProtected(path: string, { own, temporary, allowed }: FileRules
   const ownLength = innermostLength(own, path);
   // The temporary folder itself is not temporary, and may hold the project.
   if (innermostLength([...temporary, ...SYSTEM_FOLDERS], dirname(path)) > ownLength) return false;
-  // The project itself may lie below a folder such as `.cache`.
   return !belongsToTool(path, ownLength);
 }
 
+/** Looks only at the names after the first `ownLength` characters, because a project may itself lie below `.cache`. */
 function belongsToTool(path: string, ownLength: number): boolean {
   if (TOOL_FILE.test(basename(path))) return true;
-  for (
-    let entry = path;
-    entry.length > Math.max(ownLength, 1) && entry !== dirname(entry);
-    entry = dirname(entry)
-  ) {
+  const outerLength = Math.max(ownLength, sep.length);
+  for (let entry = path; entry.length > outerLength && entry !== dirname(entry); entry = dirname(entry)) {
     const name = basename(entry);
     if (TOOL_FOLDERS.some((pattern) => pattern.test(name))) return true;
     if (REPORT_FOLDERS.includes(name) && existsSync(join(dirname(entry), 'package.json'))) return true;

@@ -119,11 +119,10 @@ function describeTable(
     form: findForm(type),
     isComputed: /(?:VIRTUAL|STORED) GENERATED/.test(extra),
   }));
-  // A part of an index has no name if it is an expression.
   const indexes = [...Map.groupBy(keys, ({ id }) => id).values()];
-  const index = indexes.find((parts) =>
-    parts.every(({ name, nullable }) => name !== null && nullable !== 'YES'),
-  );
+  // The key is the first unique index without a nullable column and without an expression, which has no name.
+  const identifiesRow = ({ name, nullable }: KeyRow): boolean => name !== null && nullable !== 'YES';
+  const index = indexes.find((parts) => parts.every(identifiesRow));
   const key = columns.filter(({ name }) => index?.some((part) => part.name === name));
   const roles = definitions.flatMap(({ name, type, extra, initial }): [string, ColumnRoles[string]][] => {
     if (GENERATED.test(`${extra} ${initial}`)) return [[name, 'generated']];

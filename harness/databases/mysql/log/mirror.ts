@@ -55,15 +55,12 @@ export class Mirror {
   }
 
   listLatest(tableId: string, count: number): string[] {
-    return [...(this.#copy.get(tableId)?.values() ?? [])]
-      .slice(-count)
-      .flatMap(splitRows)
-      .slice(-count)
-      .reverse();
+    const latest = [...(this.#copy.get(tableId)?.values() ?? [])].slice(-count);
+    return latest.flatMap(splitRows).slice(-count).reverse();
   }
 
   /** Updates the copy from one snapshot of the committed data. Returns the patch that undoes this update. */
-  async refresh(tables: readonly Table[], readsAll: boolean): Promise<Patch> {
+  async refresh(tables: readonly Table[], { readsAll }: { readsAll: boolean }): Promise<Patch> {
     const found: Patch = new Map();
     await this.#session.inTransaction(async () => {
       const entries = Map.groupBy(await this.#takeQueue(), ({ tableId }) => tableId);
@@ -114,7 +111,7 @@ export class Mirror {
 
   async #takeQueue(): Promise<QueueEntry[]> {
     const entries = await this.#session.query<QueueEntry>(`SELECT * FROM ${QUEUE}`);
-    // For a list of ids, the server may scan the queue, and would wait for the entries of open transactions.
+    // One DELETE per id, because with a list of ids the server may scan the queue, and wait for open transactions.
     for (const batch of toBatches(entries.map(({ id }) => `DELETE FROM ${QUEUE} WHERE id = ${id}`)))
       await this.#session.query(batch.join(';'));
     return entries;
@@ -144,8 +141,8 @@ export class Mirror {
       const line = JSON.stringify(
         Object.values(values).map((value) => (Buffer.isBuffer(value) ? value.toString('hex') : value)),
       );
-      const earlier = rows.get(String(key));
-      rows.set(String(key), earlier ? `${earlier}\n${line}` : line);
+      const earlier = rows.get(String(key)) ?? NO_ROW;
+      rows.set(String(key), earlier === NO_ROW ? line : `${earlier}\n${line}`);
     }
     return { rows, count: found.length };
   }

@@ -36,6 +36,10 @@ export function openMysqlLog(service: DatabaseAddress, options: LogOptions = {})
   return startLog(new ServerLog(service, options));
 }
 
+/** An altered table has a new id, so it counts as missing too. */
+const findMissing = (tables: readonly Table[], from: readonly Table[]): Table | undefined =>
+  tables.find(({ id }) => !from.some((other) => other.id === id));
+
 class ServerLog implements SqlLog {
   schema: Schema = { tables: {}, views: [], functions: [], triggered: [] };
   readonly #service: string;
@@ -125,6 +129,7 @@ class ServerLog implements SqlLog {
     if (serviceRanges.length === 0) return;
     await this.#update('skip ids', () => {
       const goals = new Map(this.#counters);
+      // Counters only move forward, and a counter that no longer exists is left out.
       for (const { sequence, last } of serviceRanges)
         if (last >= (goals.get(sequence) ?? Infinity)) goals.set(sequence, BigInt(last) + 1n);
       return setCounters(this.#session, this.#counters, goals);
@@ -185,7 +190,7 @@ class ServerLog implements SqlLog {
     // The server counts DDL when it begins. While it still runs, the next call must read the tables again.
     const isDdlRunning = hasNewDdl && (await this.#session.isDdlRunning());
     if (hasNewDdl) await this.#reloadTables();
-    const patch = await this.#mirror.refresh(this.#tables, hasNewDdl);
+    const patch = await this.#mirror.refresh(this.#tables, { readsAll: hasNewDdl });
     if (!isDdlRunning) this.#ddlCount = ddlCount;
     for (const table of this.#tables)
       if (table.obstacle !== undefined && patch.has(table.id))
@@ -201,16 +206,13 @@ class ServerLog implements SqlLog {
 
   async #reloadTables(): Promise<void> {
     const catalog = await readCatalog(this.#session);
-    const findMissing = (some: readonly Table[], others: readonly Table[]): Table | undefined =>
-      some.find(({ id }) => !others.some((other) => other.id === id));
     const added = findMissing(catalog.tables, this.#tables);
-    const changed = added ?? findMissing(this.#tables, catalog.tables);
-    if (changed !== undefined) {
-      const existedBefore = this.#tables.some(({ sqlName }) => sqlName === changed.sqlName);
-      let verb = 'dropped';
-      if (added !== undefined) verb = existedBefore ? 'altered' : 'created';
-      this.#barrier.raise(this.#position, `${verb} the table ${this.#nameTable(changed)}`);
-    }
+    const removed = findMissing(this.#tables, catalog.tables);
+    if (added !== undefined) {
+      const verb = this.#tables.some(({ sqlName }) => sqlName === added.sqlName) ? 'altered' : 'created';
+      this.#barrier.raise(this.#position, `${verb} the table ${this.#nameTable(added)}`);
+    } else if (removed !== undefined)
+      this.#barrier.raise(this.#position, `dropped the table ${this.#nameTable(removed)}`);
     this.#tables = catalog.tables;
     this.schema = describeSchema(catalog, this.#nameTable);
     await installTriggers(this.#session, catalog.tables);

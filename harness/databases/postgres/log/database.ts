@@ -41,7 +41,7 @@ export class DatabaseLog {
   /** The sequences at each position. */
   readonly #marks: (readonly sequences.Sequence[])[] = [];
   #tables: catalog.Tables = new Map();
-  /** Entries that were taken from the server's queue, but not yet recorded. They survive a failure of `#attach`. */
+  /** Entries that have left the server's queue, but are not yet recorded. They survive a failure of `#reloadTables`. */
   #fetched: Entry[] = [];
   /** These three fields describe the last `drain`. `#chunkFiles` is undefined before the first one. */
   #lastValues: sequences.LastValues = new Map();
@@ -80,7 +80,7 @@ export class DatabaseLog {
     const chunkFiles = String(chunk.map(({ text }) => text).sort());
     const hasOtherChunks =
       chunkFiles !== this.#chunkFiles || written.some(({ relation }) => !this.#tables.has(relation));
-    if (commands.length > 0 || hasOtherChunks) await this.#attach(commands);
+    if (commands.length > 0 || hasOtherChunks) await this.#reloadTables(commands);
     this.#chunkFiles = chunkFiles;
     this.#fetched = [];
     this.#record(written);
@@ -102,15 +102,10 @@ export class DatabaseLog {
 
   async read(since: number, qualify: (table: string) => string): Promise<Change[]> {
     const effects = [];
-    for (const [{ name, key, roles, constraints }, rows] of this.#listEntries(since))
-      effects.push({
-        service: this.#service,
-        table: qualify(name),
-        key,
-        roles,
-        constraints,
-        ...(await sumEffect(rows)),
-      });
+    for (const [{ name, key, roles, constraints }, rows] of this.#listEntries(since)) {
+      const effect = await sumEffect(rows);
+      effects.push({ service: this.#service, table: qualify(name), key, roles, constraints, ...effect });
+    }
     return listChanges(effects, ({ json }) => parseExactly(json) as JsonObject);
   }
 
@@ -154,19 +149,20 @@ export class DatabaseLog {
     };
   }
 
-  /** Puts the triggers on the tables that lack them. One transaction for all could deadlock with the application. */
-  async #attach(commands: readonly Entry[]): Promise<void> {
+  /** Also adds missing triggers, table by table, because one transaction could deadlock with the application. */
+  async #reloadTables(commands: readonly Entry[]): Promise<void> {
     await this.query(sql.WIDEN_SEARCH_PATH);
     const relations = await this.query<Relation>(catalog.RELATIONS);
     const tables = new Map(relations.filter(catalog.isTable).map((table) => [table.oid, table]));
-    if (this.#chunkFiles !== undefined) this.#noteAltered(tables, commands);
+    const isFirstDrain = this.#chunkFiles === undefined;
+    if (!isFirstDrain) this.#raiseBarrierIfAltered(tables, commands);
     for (const table of tables.values()) if (!table.isLogged) await this.query(catalog.writeTriggers(table));
     this.#tables = tables;
     this.relations = relations;
     this.functions = (await this.query<{ proname: string }>(catalog.FUNCTIONS)).map(({ proname }) => proname);
   }
 
-  #noteAltered(present: catalog.Tables, commands: readonly Entry[]): void {
+  #raiseBarrierIfAltered(present: catalog.Tables, commands: readonly Entry[]): void {
     const rewritten = commands.flatMap(({ kind, relation }) => (kind === 'rewrite' ? relation : []));
     const altered = [...catalog.listAltered(this.#tables, present), ...rewritten];
     if (altered.length === 0) return;
@@ -182,6 +178,7 @@ export class DatabaseLog {
     for (const { kind, relation, text } of written) {
       const { name = 'a dropped table', obstacle } = this.#tables.get(relation) ?? {};
       if (obstacle) this.#barrier.raise(position, `wrote to ${obstacle} ${name}`, TIMESCALE_REMEDY);
+      // An `excess` entry stands for rows that were too many to fetch, and its text is their number.
       if (kind !== 'excess') continue;
       const event = `changed ${formatCount(Number(text))} rows, most of them in ${name}`;
       const why = `but at most ${LIMITS.changes.words} can be undone`;

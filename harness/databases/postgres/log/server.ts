@@ -116,11 +116,11 @@ class ServerLog implements SqlLog {
 
   async listRows(table: string, database = this.#main): Promise<StoredRow[]> {
     const log = this.#databases.get(database);
-    const namesakes = log?.relations.filter(({ name }) => this.#qualify(database, name) === table) ?? [];
-    const roots = namesakes.filter(
-      (relation) => isTable(relation) && relation.bareName === relation.rootName,
-    );
-    const { sqlName } = roots.sort((a, b) => b.oid - a.oid).at(0) ?? {};
+    const tables =
+      log?.relations.filter(isTable).filter(({ name }) => this.#qualify(database, name) === table) ?? [];
+    // Partitions share the name of their root. So may tables in generated schemas, of which the newest is meant.
+    const roots = tables.filter(({ bareName, rootName }) => bareName === rootName);
+    const sqlName = roots.sort((a, b) => b.oid - a.oid).at(0)?.sqlName;
     if (log === undefined || sqlName === undefined) return [];
     const rows = await log.query<{ json: string; tableoid: number; ctid: string }>(
       `SELECT to_json(r.*)::text AS json, tableoid, ctid FROM ${sqlName} r ORDER BY ctid DESC LIMIT ${LISTED_ROWS_MAX}`,

@@ -37,10 +37,12 @@ export class Undoer {
     const inserted: Entry[][] = [];
     for (const [table, entries] of tables) {
       const { added, removed } = await sumEffect(entries);
-      const isScanned = mustScan || this.#sorted.has(table.oid);
+      const scans = mustScan || this.#sorted.has(table.oid);
       const steps: string[] = [];
-      if (added.length > 0)
-        steps.push(await this.#writeDelete(table, added, isScanned ? undefined : entries));
+      if (added.length > 0) {
+        const places = scans ? [] : await this.#listPlaces(entries);
+        steps.push(await this.#writeExecute(table, writeDelete(table, scans), added, places));
+      }
       if (removed.length > 0)
         steps.push(await this.#writeExecute(table, `${writeInsert(table)} RETURNING ctid`, removed));
       steps.push(...(await this.#writeSort(table, entries)));
@@ -53,21 +55,22 @@ export class Undoer {
       [...statements, finalStatement].join(';'),
     );
     for (const { sorted } of results) if (sorted !== undefined) this.#sorted.add(sorted);
+    // The inserts return their places in the order of their rows.
     const filled = results.flatMap(({ ctid }) => ctid ?? []);
     const ids = await mapInSlices(inserted.flat(), identify);
     for (const [id, places] of Map.groupBy(filled, (_, at) => ids[at])) this.#places.set(id, places);
   }
 
-  /** Without `entries`, it scans the table. */
-  async #writeDelete(table: Relation, rows: Entry[], entries: readonly Entry[] | undefined): Promise<string> {
-    const logged = (entries ?? []).filter(({ kind }) => kind === 'added');
+  /** Where the added rows may be: at their logged places, or where an earlier undo has put them back. */
+  async #listPlaces(entries: readonly Entry[]): Promise<string[]> {
+    const logged = entries.filter(({ kind }) => kind === 'added');
     const refilled = [...new Set(await mapInSlices(logged, identify))].flatMap(
       (id) => this.#places.get(id) ?? [],
     );
-    const places = [...logged.map(({ place }) => place), ...refilled];
-    return this.#writeExecute(table, writeDelete(table, entries === undefined), rows, places);
+    return [...logged.map(({ place }) => place), ...refilled];
   }
 
+  /** Restores the physical order of rows (order.ts). Returns no statement if no row has moved, or too many have. */
   async #writeSort(table: Relation, entries: readonly Entry[]): Promise<string[]> {
     if (entries.every(({ kind }) => kind === 'added')) return [];
     const { removed: moved } = await sumEffect(entries, ({ place, text }) => `${place}${text}`);
