@@ -17,7 +17,10 @@ export const SILENCE_MS = 30_000;
 const HEARTBEAT_MS = 5000;
 const ANSWER_MS = 20_000;
 
-/** Arguments: the run's name, and the programs for the pod's kinds of addresses. Each answer ends in `= <status>`. */
+/**
+ * Its arguments are the run's name and the firewall programs. Each line of input calls one of its functions, for the
+ * method of `Agent` with the same name (`change` for `treat`). Each answer ends with the line `= <status>`.
+ */
 const SCRIPT = `set -f; trap '' HUP PIPE
 run=$1; own=$1-$$; shift; tables=$*
 remove() { $1 -w -D INPUT -j $2; $1 -w -F $2; $1 -w -X $2; ! $1 -w -S $2; } > /dev/null 2>&1
@@ -103,14 +106,9 @@ export class Agent {
 
   /** Makes these the only rules of the chain. A new rule is in place before the old one goes. */
   async treat(wanted: ReadonlyMap<string, Treatment>): Promise<void> {
-    const changes = [
-      ...[...wanted]
-        .filter(([ip, treatment]) => this.#rules.get(ip) !== treatment)
-        .map((rule) => ['-A', ...rule]),
-      ...[...this.#rules]
-        .filter(([ip, treatment]) => wanted.get(ip) !== treatment)
-        .map((rule) => ['-D', ...rule]),
-    ];
+    const added = [...wanted].filter(([ip, treatment]) => this.#rules.get(ip) !== treatment);
+    const removed = [...this.#rules].filter(([ip, treatment]) => wanted.get(ip) !== treatment);
+    const changes = [...added.map((rule) => ['-A', ...rule]), ...removed.map((rule) => ['-D', ...rule])];
     for (const table of this.#tables) {
       const tableChanges = changes.filter(([, ip]) => listFirewallPrograms([ip]).includes(table));
       if (tableChanges.length > 0) await this.#runCommand(['change', table, ...tableChanges.flat()]);

@@ -1,7 +1,4 @@
-/**
- * The selected pods as a running cluster (running.ts), whose functions for faults splitbrain brings itself. This file
- * gives each node its pod, and joins the parts: the watch, the nodes, and the links between them.
- */
+/** The selected pods as a running cluster (running.ts) with built-in faults. It assigns a pod to each node. */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIPv6 } from 'node:net';
@@ -63,7 +60,7 @@ export class PodDeployment extends RunningNodes {
     const faults: Running['faults'] = {
       kill: {
         do: ({ id }) => nodes[id].kill().then(() => note(KILL_NOTE)),
-        undo: ({ id }) => nodes[id].release().then(() => links.cover(nodes[id])),
+        undo: ({ id }) => nodes[id].release().then(() => links.awaitRules(nodes[id])),
       },
       ...(partitionImage !== undefined && {
         partition: {
@@ -83,7 +80,7 @@ export class PodDeployment extends RunningNodes {
   }
 
   get notes(): string[] {
-    const extraPods = [...this.#unclaimed().values()].flat().map(({ metadata }) => metadata.name);
+    const extraPods = [...this.#groupUnclaimedPods().values()].flat().map(({ metadata }) => metadata.name);
     if (extraPods.length === 0) return [...this.#notes];
     return [
       ...this.#notes,
@@ -131,6 +128,7 @@ export class PodDeployment extends RunningNodes {
 
   override async isListening(id: NodeId): Promise<boolean> {
     if ((await this.#nodes[id].forward.open()) === undefined) return false;
+    // kubectl accepts every connection, so only one that stays open shows that the pod listens.
     const socket = connect(hostAndPort(Object.values(this.#reach[id])[0])).resume();
     await settledWithin(once(socket, 'end'), REFUSAL_MS);
     const isOpen = socket.readable;
@@ -167,7 +165,7 @@ export class PodDeployment extends RunningNodes {
   }
 
   /** The live pods that belong to no node, by their lineage. */
-  #unclaimed(): Map<string, Pod[]> {
+  #groupUnclaimedPods(): Map<string, Pod[]> {
     const taken = new Set(this.#allNodes.map(({ pod }) => pod));
     return Map.groupBy(
       this.#context.pods.all.filter((pod) => isLive(pod) && !taken.has(pod)),
@@ -177,13 +175,13 @@ export class PodDeployment extends RunningNodes {
 
   #assignPods(): void {
     if (this.#stopping.signal.aborted) return;
-    const unclaimed = this.#unclaimed();
+    const unclaimed = this.#groupUnclaimedPods();
     for (const node of this.#allNodes) {
       node.update();
       const next = node.pod === undefined ? unclaimed.get(node.lineage)?.shift() : undefined;
-      if (next !== undefined) node.adopt(next, !this.#hasStarted);
+      if (next !== undefined) node.adopt(next, { isOld: !this.#hasStarted });
     }
-    this.#links.follow();
+    this.#links.refresh();
   }
 
   async #awaitPods(): Promise<void> {

@@ -62,8 +62,8 @@ export class PodNode {
     return this.pod === undefined ? 'Kubernetes has not replaced its pod' : whyNotRunning(this.pod);
   }
 
-  /** @param isOld whether the pod is from before the test */
-  adopt(pod: Pod, isOld: boolean): void {
+  /** `isOld` means that the pod is from before the test, so its earlier exits do not count. */
+  adopt(pod: Pod, { isOld }: { readonly isOld: boolean }): void {
     const { name, uid } = pod.metadata;
     this.forward.leadTo(undefined);
     this.#uid = uid;
@@ -86,32 +86,34 @@ export class PodNode {
     const isReachable = !this.#isKilled && this.whyNotRunning === undefined;
     // Clients stay with a pod that is being deleted, so that they are at work when its program ends.
     if (isReachable || pod === undefined) this.forward.leadTo(pod?.metadata.name);
-    if (pod === undefined || !isLive(pod)) {
-      if (this.#uid === this.#accountedUid) return;
-      this.#accountedUid = this.#uid;
-      this.log.event('warn', 'pod-lost');
-      this.#context.note(
-        `The pod of ${this.id} disappeared, and splitbrain did not delete it: it was evicted, someone else ` +
-          'deleted it, or its labels changed.',
-      );
-      return;
-    }
+    if (pod !== undefined && isLive(pod)) this.#logNewExits(pod);
+    else if (this.#uid !== this.#accountedUid) this.#reportLostPod();
+  }
+
+  #reportLostPod(): void {
+    this.#accountedUid = this.#uid;
+    this.log.event('warn', 'pod-lost');
+    this.#context.note(
+      `The pod of ${this.id} disappeared, and splitbrain did not delete it: it was evicted, someone else ` +
+        'deleted it, or its labels changed.',
+    );
+  }
+
+  #logNewExits(pod: Pod): void {
     for (const [container, exits] of countExits(pod)) {
       if (exits <= (this.#exits.get(container) ?? 0)) continue;
       this.#exits.set(container, exits);
       const { state, lastState } = pod.status.containerStatuses?.find(({ name }) => name === container) ?? {};
-      this.log.ended('error', describeState(state?.terminated === undefined ? lastState : state), {
-        container,
-      });
+      const exitState = state?.terminated === undefined ? lastState : state;
+      this.log.ended('error', describeState(exitState), { container });
     }
   }
 
   /** Resolves when the kubelet has seen the pod's containers end. A node that has no running pod is down already. */
   async kill(): Promise<void> {
-    const { pods, stopped } = this.#context;
     await this.#awaitPod();
     const { pod } = this;
-    if (pod !== undefined) await this.#delete(pod, pods, stopped);
+    if (pod !== undefined) await this.#delete(pod);
     this.#isKilled = true;
     this.forward.leadTo(undefined);
   }
@@ -128,7 +130,8 @@ export class PodNode {
     await Promise.all(this.#logCopies);
   }
 
-  async #delete(pod: Pod, pods: SelectedPods, stopped: AbortSignal): Promise<void> {
+  async #delete(pod: Pod): Promise<void> {
+    const { pods, stopped } = this.#context;
     const { name, uid } = pod.metadata;
     this.#accountedUid = uid;
     const { ok, reason } = await pods.delete(pod);
@@ -143,11 +146,8 @@ export class PodNode {
   }
 
   async #awaitPod(): Promise<void> {
-    await this.#context.pods.until(
-      () => this.whyNotRunning === undefined,
-      REPLACEMENT_MS,
-      this.#context.stopped,
-    );
+    const { pods, stopped } = this.#context;
+    await pods.until(() => this.whyNotRunning === undefined, REPLACEMENT_MS, stopped);
   }
 }
 

@@ -74,7 +74,7 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
         program: settings.program,
         directory: plan.directory,
         marks: this.#marks,
-        onLine: (line) => this.#accept(id, line),
+        onLine: (line) => this.#routeLine(id, line),
         onLog: settings.print.includes('stderr') ? (line) => print(`${id}: ${line}`) : undefined,
         onFailure: (why) => this.#clients.abandon(id, why),
       });
@@ -108,7 +108,7 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
     return `stdin:${node}`;
   }
 
-  /** The path is the type of the message, or `type/session` for requests that come from the same client. */
+  /** The path is the message's type, `type/session` for requests of the same client, or `_/name` for a probe. */
   async call(id: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     const node = this.members.get(id);
     if (node?.isUp !== true) return unreachable(`${id} is down`);
@@ -166,20 +166,20 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
       const isOk = isJsonObject(reply.body) && reply.body['type'] === `${type}_ok`;
       return isOk ? undefined : `expected ${type}_ok, got ${excerpt(JSON.stringify(reply.body))}`;
     }
-    const isSilent = reply.mistake === undefined && performance.now() - begun >= readyTimeoutMs;
-    return isSilent ? `${type} got ${reply.error} (readyTimeoutMs); ${node.advice}` : reply.error;
+    const hasTimedOut = reply.mistake === undefined && performance.now() - begun >= readyTimeoutMs;
+    return hasTimedOut ? `${type} got ${reply.error} (readyTimeoutMs); ${node.advice}` : reply.error;
   }
 
-  /** Routes a line that a node has printed. Returns an error message if the line is invalid. */
-  #accept(sender: NodeId, line: string): string | undefined {
+  /** Returns an error message if the line is invalid. */
+  #routeLine(sender: NodeId, line: string): string | undefined {
     const message = parseMessage(line);
     if (typeof message === 'string') return message;
-    const unknown = (['src', 'dest'] as const).find((field) =>
+    const unknownField = (['src', 'dest'] as const).find((field) =>
       [this.members, this.#services, this.#clients].every((names) => !names.has(message[field])),
     );
-    if (unknown !== undefined) {
+    if (unknownField !== undefined) {
       const known = [...this.nodes, ...this.#services.keys()].join(', ');
-      return `unknown ${unknown} "${excerpt(message[unknown])}"; expected a client or ${known}`;
+      return `unknown ${unknownField} "${excerpt(message[unknownField])}"; expected a client or ${known}`;
     }
     this.#route(sender, message);
     return undefined;
@@ -206,7 +206,8 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
     if (service === undefined) {
       const node = this.member(dest);
       // A restarting node gets no gossip until it has its topology, but does get answers to its own requests.
-      if (node.phase !== 'restarting' || sender === dest || 'in_reply_to' in body) this.#write(node, line);
+      const isGossip = sender !== dest && !('in_reply_to' in body);
+      if (node.phase !== 'restarting' || !isGossip) this.#write(node, line);
     } else if (!this.#services.has(sender)) {
       this.#recordReceived(line);
       const answer = { ...service(src, body), in_reply_to: body['msg_id'] ?? null };
@@ -214,7 +215,7 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
     }
   }
 
-  /** The line of a new message. Maelstrom numbers its messages, and some programs require that field. */
+  /** Returns the message as a line. Maelstrom numbers its messages, and some programs require that field. */
   #recordSent(message: Message): string {
     const line = JSON.stringify({ id: this.#counts.lines++, ...message });
     if (this.#settings.print.includes('send')) print(`sent ${line}`);
@@ -232,8 +233,8 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
 
   #probe(node: MaelstromNode, name: string, { to, nonce, times = 1 }: JsonObject): Reply {
     // Health confirms kills and pauses, so it must come from the operating system.
-    const runs = name === 'health' ? node.incarnation.state() === 'running' : node.phase === 'serving';
-    if (!runs) return { kind: 'lost', error: `${node.id} does not run` };
+    const isRunning = name === 'health' ? node.incarnation.state() === 'running' : node.phase === 'serving';
+    if (!isRunning) return { kind: 'lost', error: `${node.id} does not run` };
     if (name === 'health' || name === 'status') return { kind: 'answer', body: {} };
     if (name === 'heard' && typeof nonce === 'string')
       return { kind: 'answer', body: this.#network.heard(nonce) };

@@ -3,7 +3,7 @@
  * each turn of the event loop, so a kill loses few. That connection does not keep the process alive.
  */
 import { connect } from 'node:net';
-import { Recorder } from './recorder.ts';
+import { CAPTURE_ALL, Recorder } from './recorder.ts';
 
 export interface TracerSettings {
   readonly port: number;
@@ -30,10 +30,10 @@ export function connectToTracer(settings: TracerSettings): void {
     flush();
     if (command === 'begin')
       recorder ??= new Recorder({
-        stacks: settings.isTracing ? INITIAL_STACKS : Infinity,
-        isInside: () => !isSending,
-        noted: () => setImmediate(flush),
-        outside: (run) => run(),
+        initialStacks: settings.isTracing ? INITIAL_STACKS : CAPTURE_ALL,
+        isApplicationRunning: () => !isSending,
+        onNotes: () => setImmediate(flush),
+        runUnsimulated: (run) => run(),
       });
     if (command !== 'end') return;
     recorder?.stop();

@@ -12,7 +12,7 @@ import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '..
 
 /** In the instance's own directory, because its user may be unable to read splitbrain's files. */
 export const PRELOAD_FILE = '.splitbrain-origins.cjs';
-/** Each frame costs time for each promise. */
+/** The limits are low because a stack may be captured for every promise. */
 const FRAMES = { captured: 30, kept: 6, keptOfLibraries: 12 };
 const POOLING = /connect|acquire|reserve|grant/i;
 /** Drivers, pools, query builders and routers, whose lines say nothing about the application. */
@@ -23,6 +23,7 @@ const PLUMBING = [
 ];
 /** `prisma generate` may copy it among the user's files. */
 const PRISMA_RUNTIME = /\/(?:prisma|generated)\/(?:.*\/)?runtime\/(?:client|library|binary)\.m?js$/;
+const SOURCE_MAP_COMMENT_AT_END = /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m;
 
 const sourceMaps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
 
@@ -64,7 +65,7 @@ function findFile(site: NodeJS.CallSite): string {
   return file.endsWith(PRELOAD_FILE) || PRISMA_RUNTIME.test(file) || isOfHarness({ file }) ? '' : file;
 }
 
-/** Whether the promise is for a connection or for its end, and not for a response. Drivers agree on these names. */
+/** Whether the promise is for a connection, and not for a response. The innermost functions' names show that. */
 export function isForConnection(stack: Error): boolean {
   const names = readSites(stack)
     .slice(0, 3)
@@ -77,20 +78,22 @@ export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[]
   const userFrames: StackFrame[] = [];
   const libraryFrames: StackFrame[] = [];
   try {
-    for (const error of stacks)
-      for (const site of userFrames.length === 0 ? readSites(error) : []) {
+    for (const error of stacks) {
+      for (const site of readSites(error)) {
         const frame = locate(site);
-        const inPackages = frame.file.replace(/.*\/node_modules\//, '');
+        const pathInPackages = frame.file.replace(/.*\/node_modules\//, '');
         if (isOfHarness(frame)) continue;
         if (!isOfPackage(frame)) userFrames.push(frame);
-        else if (!PLUMBING.some((names) => names.test(inPackages))) libraryFrames.push(frame);
+        else if (!PLUMBING.some((names) => names.test(pathInPackages))) libraryFrames.push(frame);
         if (userFrames.length === FRAMES.kept) break;
       }
+      if (userFrames.length > 0) return userFrames;
+    }
   } catch {
     // The line of this frame is unknown, and a farther one would mislead.
     return userFrames;
   }
-  return userFrames.length > 0 ? userFrames : libraryFrames.slice(0, FRAMES.keptOfLibraries);
+  return libraryFrames.slice(0, FRAMES.keptOfLibraries);
 }
 
 /**
@@ -112,14 +115,12 @@ export function findLatestFrames(stacks: readonly Error[], awaiting: WeakSet<Err
   if (site?.isAsync() !== true) return findFrames([latest]);
   const isAtSameLine = (other: NodeJS.CallSite | undefined): boolean =>
     other?.getFileName() === site.getFileName() && other.getLineNumber() === site.getLineNumber();
-  const open = stacks.findLast(
+  const pendingAwait = stacks.findLast(
     (stack) => awaiting.has(stack) && isAtSameLine(readSites(stack).find(isUserCode)),
   );
-  if (open !== undefined) return findFrames([open]);
-  return (
-    attempt(() => [locate(site, site.getEnclosingLineNumber() ?? 1, site.getEnclosingColumnNumber() ?? 1)]) ??
-    []
-  );
+  if (pendingAwait !== undefined) return findFrames([pendingAwait]);
+  const functionLine = site.getEnclosingLineNumber() ?? 1;
+  return attempt(() => [locate(site, functionLine, site.getEnclosingColumnNumber() ?? 1)]) ?? [];
 }
 
 /** The innermost frames, as far as all stacks have the same lines. */
@@ -160,9 +161,7 @@ function loadMap(script: string, file: string): { map: SourceMap; url: URL } | u
   const usesLoader = (): boolean =>
     !process.features.typescript || '.ts' in Reflect.get(Module, '_extensions');
   if (!sourceMapUrls.has(file) && isTypeScript && usesLoader()) throw new Error(`${file} has no source map`);
-  const address =
-    sourceMapUrls.get(file) ??
-    /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(file, 'utf8'))?.[1];
+  const address = sourceMapUrls.get(file) ?? SOURCE_MAP_COMMENT_AT_END.exec(readFileSync(file, 'utf8'))?.[1];
   if (address === undefined) return undefined;
   const inline = /^data:.*?base64,(.*)/.exec(address)?.[1];
   const mapUrl = inline === undefined ? new URL(address, url) : url;

@@ -66,7 +66,7 @@ export async function withOrigins<T>(
 
 const scripts = new Map<string, Promise<string>>();
 
-/** A module with its imports, as one script for `--require`. */
+/** Bundles a module with its imports into one script for `--require`. */
 export function bundlePreload(main: string): Promise<string> {
   return getOrInsert(scripts, main, () => buildScript(main));
 }
@@ -97,7 +97,8 @@ export class ProcessTracer implements Tracer {
   readonly #secret = randomUUID();
   readonly #tracesRun: boolean;
   #script = '';
-  #isTracing = false;
+  /** True between `begin` and `end`. */
+  #isInTrial = false;
   #stopFollowing: (() => void) | undefined;
 
   /** @param tracesRun whether it traces from the start, and not only between `begin` and `end` */
@@ -139,12 +140,12 @@ export class ProcessTracer implements Tracer {
 
   begin(): Promise<unknown> {
     this.origins = new Origins();
-    this.#isTracing = true;
+    this.#isInTrial = true;
     return this.#askAll('begin', RESPONSE_MS.command);
   }
 
   end(): Promise<unknown> {
-    this.#isTracing = false;
+    this.#isInTrial = false;
     return this.#askAll('end', RESPONSE_MS.command);
   }
 
@@ -171,12 +172,13 @@ export class ProcessTracer implements Tracer {
       if (greeting !== this.#secret) return void socket.destroy();
       this.#processes.set(socket, waiting);
       // A trial may begin with a restart. The process responds only after loading its code, so don't wait.
-      if (this.#isTracing) void this.#ask(socket, 'begin');
+      if (this.#isInTrial) void this.#ask(socket, 'begin');
       lines.on('line', (line) => {
+        const isAcknowledgement = line === '';
+        if (isAcknowledgement) return waiting.shift()?.();
         // A kill may cut the last line.
         const notes = tryParseJson(line) as Notes | undefined;
-        if (line === '') waiting.shift()?.();
-        else if (notes !== undefined) this.origins.add(notes, waiting);
+        if (notes !== undefined) this.origins.add(notes, socket);
       });
     });
     socket.on('error', () => undefined);

@@ -61,11 +61,8 @@ export function parseNodeCommand([command = '', ...args]: readonly string[], pla
     throw cannotSimulate('"tsx watch" is not simulated', 'leave out "watch"');
   if (NODE.test(name)) return parseNodeArguments(args, place, COMPILERS[name]);
   if (name === 'nest') return parseNodeArguments([findNestEntry(args, place.cwd)], place, 'tsc');
-  if (name === 'npx')
-    return parseLocalCommand(
-      args.filter((word, at) => at > 0 || !word.startsWith('-')),
-      place,
-    );
+  // A first flag, such as `-y`, is for npx itself.
+  if (name === 'npx') return parseLocalCommand(args.at(0)?.startsWith('-') ? args.slice(1) : args, place);
   if (/^(?:npm|pnpm|yarn)$/.test(name)) return parsePackageScript(args, place);
   const file = resolveCommand(command, place.cwd);
   if (!hasNodeShebang(file)) throw cannotSimulate(`${command} is not a script for Node`);
@@ -78,17 +75,21 @@ function parseNodeArguments(given: readonly string[], { env, cwd }: Place, launc
   const requires: string[] = [];
   const preloads: string[] = [];
   let compiler = launcher;
-  const fromFiles = {};
+  const envFromFiles = {};
   while (words.at(0)?.startsWith('-') === true) {
-    const [flag, ...rest] = words.splice(0, 1)[0].split('=');
-    if (TS_NODE_FLAG.test(flag)) continue;
-    if (HARMLESS_FLAG.test(flag) && (rest.length > 0 || !TAKES_VALUE.test(flag))) continue;
-    if (!TAKES_VALUE.test(flag)) throw cannotSimulate(`Node's flag ${flag} is not simulated`);
-    const value = rest.length > 0 ? rest.join('=') : (words.shift() ?? '');
+    const [flag, ...valueParts] = words.splice(0, 1)[0].split('=');
+    if (!TAKES_VALUE.test(flag)) {
+      if (TS_NODE_FLAG.test(flag) || HARMLESS_FLAG.test(flag)) continue;
+      throw cannotSimulate(`Node's flag ${flag} is not simulated`);
+    }
+    const hasInlineValue = valueParts.length > 0;
+    if (hasInlineValue && HARMLESS_FLAG.test(flag)) continue;
+    const value = hasInlineValue ? valueParts.join('=') : (words.shift() ?? '');
     if (flag === '--env-file' && !existsSync(resolve(cwd, value)))
       throw new UsageError(`system.args: --env-file: there is no file ${resolve(cwd, value)}`);
     const preloaded = COMPILERS[value.split('/')[0]];
-    if (flag.startsWith('--env-file')) Object.assign(fromFiles, parseEnv(tryReadFile(resolve(cwd, value))));
+    if (flag.startsWith('--env-file'))
+      Object.assign(envFromFiles, parseEnv(tryReadFile(resolve(cwd, value))));
     else if (preloaded !== undefined) compiler = preloaded;
     else if (flag === '--import') preloads.push(value);
     else if (!HARMLESS_FLAG.test(flag)) requires.push(value);
@@ -104,7 +105,7 @@ function parseNodeArguments(given: readonly string[], { env, cwd }: Place, launc
     requires,
     preloads,
     compiler,
-    env: { ...fromFiles, ...env },
+    env: { ...envFromFiles, ...env },
     cwd,
   };
 }
@@ -172,10 +173,8 @@ function parsePackageScript(given: readonly string[], place: Place): NodeCommand
 
 /** Package managers look in node_modules first. */
 function parseLocalCommand([command = '', ...args]: readonly string[], place: Place): NodeCommand {
-  return parseNodeCommand(
-    [findAbove(place.cwd, join('node_modules/.bin', command)) ?? command, ...args],
-    place,
-  );
+  const installed = findAbove(place.cwd, join('node_modules/.bin', command));
+  return parseNodeCommand([installed ?? command, ...args], place);
 }
 
 function findAbove(directory: string, path: string): string | undefined {

@@ -142,12 +142,12 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   }
 
   async hint(node: NodeId): Promise<string | undefined> {
-    const found = this.#proxies.has(node) ? [] : this.simulation.tcp.listeningPorts(node);
+    const openPorts = this.#proxies.has(node) ? [] : this.simulation.tcp.listeningPorts(node);
     const { port } = this.#addresses.findFirst(node) ?? {};
-    if (found.length === 0 || port === undefined || found.includes(port)) return undefined;
+    if (openPorts.length === 0 || port === undefined || openPorts.includes(port)) return undefined;
     const isAppInstance = findRole(this.#options.copy.roles, node)?.spec.runs === 'instance';
     const remedy = isAppInstance ? 'pass it `port`' : 'pass it `listen`, or give the number in `ports`';
-    return Promise.resolve(`it listens on port ${found.join(', ')}, and not on ${port}: ${remedy}`);
+    return Promise.resolve(`it listens on port ${openPorts.join(', ')}, and not on ${port}: ${remedy}`);
   }
 
   async ending(node: NodeId): Promise<string> {
@@ -201,11 +201,12 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     const roles = this.#options.copy.roles.flatMap(({ nodes, spec }) =>
       nodes.map((id) => [id, spec] as const),
     );
-    const narrator = new Narrator(world, new Map(roles), !this.#options.copy.hasClient);
+    const callsFunctions = !this.#options.copy.hasClient;
+    const narrator = new Narrator(world, new Map(roles), callsFunctions);
     tcp.tap = narrator;
     for (const [to, proxy] of this.#proxies)
       proxy.follower = {
-        mayBreak: narrator.mayBreak,
+        mayBreak: narrator.tryDropMessage,
         record: (statement) => world.observer?.statements?.push(Object.assign(statement, { to })),
       };
   }

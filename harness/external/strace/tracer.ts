@@ -39,7 +39,7 @@ export interface TracerSite {
 interface Entry {
   readonly rule: CallRule;
   met: MetCalls;
-  /** The calls that have come to a trap. */
+  /** For a trap: the matching calls so far. It stops the node at the `nth`. */
   passes: number;
   isActive: boolean;
 }
@@ -57,7 +57,7 @@ interface Attached {
 export class Tracer {
   readonly #site: TracerSite;
   readonly #entries = new Map<number, Entry>();
-  readonly #ended = new Map<number, Entry>();
+  readonly #removed = new Map<number, Entry>();
   readonly #serially = oneAtATime();
   #attached: Attached | undefined;
 
@@ -71,8 +71,8 @@ export class Tracer {
   }
 
   met(id: number): MetCalls {
-    const ended = this.#ended.get(id);
-    if (ended !== undefined) return ended.met;
+    const removed = this.#removed.get(id);
+    if (removed !== undefined) return removed.met;
     if (this.#attached?.strace.hasEnded === true && !isExiting(this.#attached.firstPid))
       throw new HarnessError(`strace ended early: ${this.#attached.strace.complaint}`);
     const entry = this.#entries.get(id);
@@ -84,7 +84,7 @@ export class Tracer {
     const entry = this.#entries.get(id);
     if (entry !== undefined) {
       entry.isActive = false;
-      this.#ended.set(id, entry);
+      this.#removed.set(id, entry);
     }
     this.#entries.delete(id);
     return this.#update();
@@ -96,7 +96,7 @@ export class Tracer {
     return this.#update();
   }
 
-  /** A hold hides all other rules, because a new strace would let the held calls go. */
+  /** While syncs are held, other rules are ignored, because replacing strace would release the held calls. */
   get #inForce(): Entry[] {
     const active = [...this.#entries.values()].filter(({ isActive }) => isActive);
     const holds = active.filter(({ rule }) => rule.effect === 'hold');
@@ -169,7 +169,8 @@ async function springTrap(entry: Entry, attached: Attached, call: TracedCall, fi
 function isUpToDate({ strace, firstPid, injections, sprungTrap }: Attached, wanted: Injections): boolean {
   if (strace.hasEnded || isExiting(firstPid)) return false;
   // A node stays in its trap, whatever other rules come and go.
-  return sprungTrap?.isActive ?? injections.join() === wanted.join();
+  if (sprungTrap !== undefined) return sprungTrap.isActive;
+  return injections.join() === wanted.join();
 }
 
 function affectedCall(rule: CallRule): FileCall {

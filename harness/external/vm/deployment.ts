@@ -78,7 +78,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   };
   readonly #options: GuestOptions;
   readonly #site: Site;
-  readonly #windows = new Map<number, string>();
+  readonly #mountPathByWindow = new Map<number, string>();
   #started: StartedGuest | undefined;
   #isHandedOver = false;
   #hideProgress = (): void => undefined;
@@ -89,9 +89,8 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     this.#options = options;
     this.#site = site;
     // The simulator's record knows nothing of the guest, so probes confirm all faults.
-    const { time } = simulation;
     this.simulation = {
-      time,
+      time: simulation.time,
       record: undefined,
       watchActivity: simulation.watchActivity,
       enter: (work) => simulation.enter(work),
@@ -245,6 +244,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
       await harness.awaitReal(() => guest.close());
       throw error;
     }
+    // Every guest starts from the same snapshot, so it gets this run's randomness and wall clock.
     files.write('/dev/urandom', plan.seed, OPEN.write);
     files.withFile('/dev/urandom', OPEN.write, (file) => guest.call('ioctl', file, RESEED_RANDOM, 0));
     guest.call('clock_settime', CLOCK_REALTIME, packTime(guest.nowNs, EPOCH_MS / 1000));
@@ -268,7 +268,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   }
 
   #mountWindow(window: number): string {
-    return this.#windows.getOrInsertComputed(window, () => {
+    return this.#mountPathByWindow.getOrInsertComputed(window, () => {
       const path = `/run/images/${window}`;
       this.#running.files.makeDirectory(path);
       this.#running.guest.call('mount', `${WINDOWS}/${window}`, path, 'squashfs', READ_ONLY, 0);

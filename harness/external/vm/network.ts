@@ -30,7 +30,7 @@ const NETLINK = { newQdisc: 36, flags: 0x505, headerBytes: 16 };
 const ATTRIBUTE = { kind: 1, options: 2, rate: 6, latency: 10, jitter: 11 };
 const ROOT_QDISC = 1 << 16;
 const QUEUED_PACKETS_MAX = 100_000;
-const ALWAYS = 2 ** 32 - 1;
+const UINT32_MAX = 2 ** 32 - 1;
 
 interface Interface {
   readonly slot: Slot;
@@ -98,7 +98,7 @@ export class GuestNetwork {
     const text = this.enter(node, () => this.#files.readText(`/proc/thread-self/net/${table}`));
     const rows = text.split('\n').map((line) => line.trim().split(/ +/));
     const wanted = table.startsWith('tcp') ? LISTENING : UNCONNECTED;
-    return rows.filter((row) => row[3] === wanted).map(([, local]) => parsePort(local));
+    return rows.filter(([, , , state]) => state === wanted).map(([, local]) => parsePort(local));
   }
 
   /** Responds to the probes `ping` and `heard` of cluster/probe.ts. */
@@ -125,10 +125,10 @@ export class GuestNetwork {
     }
   }
 
-  #change(links: readonly Link[], note: (name: string) => void): Promise<void> {
+  #change(links: readonly Link[], update: (name: string) => void): Promise<void> {
     return asPromise(() => {
       for (const link of links) {
-        note(linkName(link));
+        update(linkName(link));
         this.#install(link);
       }
     });
@@ -150,12 +150,8 @@ export class GuestNetwork {
       packAttribute(ATTRIBUTE.kind, Buffer.from('netem\0')),
       packNetem(this.#findShape(linkName(link))),
     ]);
-    const header = packInts(
-      NETLINK.headerBytes + body.length,
-      NETLINK.newQdisc | (NETLINK.flags << 16),
-      0,
-      0,
-    );
+    const typeAndFlags = NETLINK.newQdisc | (NETLINK.flags << 16);
+    const header = packInts(NETLINK.headerBytes + body.length, typeAndFlags, 0, 0);
     const request = Buffer.concat([header, body]);
     this.#guest.call('write', this.#netlink, request, request.length);
     const response = this.#guest.read(this.#netlink);
@@ -168,16 +164,15 @@ export class GuestNetwork {
 }
 
 function packNetem({ delayMs = 0, jitterMs = 0, loss = 0, rate = 0 }: LinkShape): Buffer {
-  // The jitter of netem goes both ways.
-  const [latencyNs, jitterNs] = [delayMs + jitterMs / 2, jitterMs / 2].map((ms) =>
-    Math.round(ms * NANOS_PER_MS),
-  );
+  // netem adds or subtracts its jitter, whereas a shape's jitter only adds.
+  const latencyNs = Math.round((delayMs + jitterMs / 2) * NANOS_PER_MS);
+  const jitterNs = Math.round((jitterMs / 2) * NANOS_PER_MS);
   const options = Buffer.concat([
     // struct tc_netem_qopt: the latency, the limit, the loss, the gap, the duplicates and the jitter.
-    packInts(0, QUEUED_PACKETS_MAX, Math.round(loss * ALWAYS), 0, 0, 0),
+    packInts(0, QUEUED_PACKETS_MAX, Math.round(loss * UINT32_MAX), 0, 0, 0),
     packAttribute(ATTRIBUTE.latency, packLongs(latencyNs)),
     packAttribute(ATTRIBUTE.jitter, packLongs(jitterNs)),
-    packAttribute(ATTRIBUTE.rate, packInts(Math.min(ALWAYS, Math.ceil(rate)), 0, 0, 0)),
+    packAttribute(ATTRIBUTE.rate, packInts(Math.min(UINT32_MAX, Math.ceil(rate)), 0, 0, 0)),
   ]);
   return packAttribute(ATTRIBUTE.options, options);
 }

@@ -70,7 +70,7 @@ export class GuestNode implements GroupMember {
     this.moments = new NodeMoments(plan, plan.simulation, this.disk.data, {
       freeze: () => this.#freeze(),
       isPaused: () => this.#isPaused,
-      die: (byPowerFailure) => this.#dieNow(byPowerFailure),
+      die: (byPowerFailure) => this.#crashNow(byPowerFailure),
     });
   }
 
@@ -153,7 +153,7 @@ export class GuestNode implements GroupMember {
   /** Call at the end of a run. The node stays paused, or it could remove a file in the middle of the copy. */
   copyData(to: string): void {
     const { data, files } = this.#installation;
-    // What the target has put there may have secrets.
+    // The files that the target has supplied are left out, because they may contain secrets.
     const suppliedFiles = Object.keys(files).map((path) =>
       posix.join(this.disk.data, posix.relative(data, path)),
     );
@@ -174,11 +174,11 @@ export class GuestNode implements GroupMember {
       this.moments.end();
       this.disk.holdWrites();
       await this.#plan.simulation.time.sleep(HOLD_MS);
-      await this.#dropDisk(kill);
+      await this.#killAndLoseWrites(kill);
     });
   }
 
-  async #dropDisk(kill: () => Promise<void>): Promise<void> {
+  async #killAndLoseWrites(kill: () => Promise<void>): Promise<void> {
     // A process that is being killed cannot act on the errors of its writes.
     const dying = kill();
     this.disk.dropWrites();
@@ -189,7 +189,7 @@ export class GuestNode implements GroupMember {
   }
 
   /** The program runs no further instruction, but the kernel finishes the call that it is in. */
-  #dieNow(byPowerFailure: boolean): Promise<void> {
+  #crashNow(byPowerFailure: boolean): Promise<void> {
     const incarnation = this.#incarnation;
     if (incarnation === undefined) return Promise.resolve();
     incarnation.hasCrashed = true;
@@ -205,10 +205,11 @@ export class GuestNode implements GroupMember {
       if (this.#incarnation !== incarnation) return;
       this.moments.end();
       this.disk.holdWrites();
-      await this.#dropDisk(() => this.kill());
+      await this.#killAndLoseWrites(() => this.kill());
     });
   }
 
+  /** Returns a function that thaws the node, unless it has been paused or restarted meanwhile. */
   #freeze(): () => void {
     const incarnation = this.#incarnation;
     this.#writeControl('freeze', 1);
@@ -220,19 +221,15 @@ export class GuestNode implements GroupMember {
   /** A thread that waits in a sync freezes only afterwards, but runs nothing until then. */
   #awaitFrozen(isCancelled: () => boolean): Promise<void> {
     return this.#awaitCgroup(
-      () => isCancelled() || this.moments.rules.waitingSyncs > 0 || this.#hasEvent('frozen'),
+      () => isCancelled() || this.moments.rules.waitingSyncs > 0 || this.#cgroupIs('frozen'),
     );
   }
 
   #createRoot(): NodeRoot {
     const { guest, files, slot } = this.#plan;
     const directory = `/run/roots/${slot.number}-${this.#installs++}`;
-    const root = new NodeRoot(guest, files, {
-      ...this.#plan,
-      ...this.#installation,
-      directory,
-      disk: this.disk,
-    });
+    const rootPlan = { ...this.#plan, ...this.#installation, directory, disk: this.disk };
+    const root = new NodeRoot(guest, files, rootPlan);
     root.writeFiles(this.#installation.files);
     return root;
   }
@@ -244,7 +241,7 @@ export class GuestNode implements GroupMember {
     const status = packInts(0);
     guest.call('wait4', incarnation.pid, status, NO_HANG);
     this.#writeControl('kill', 1);
-    await this.#awaitCgroup(() => !this.#hasEvent('populated'));
+    await this.#awaitCgroup(() => !this.#cgroupIs('populated'));
     // The agent is the first process of the guest, and so inherits the orphans.
     while (guest.tryCall('wait4', -incarnation.pid, 0, NO_HANG) > 0);
     this.#isPaused = false;
@@ -261,7 +258,7 @@ export class GuestNode implements GroupMember {
     this.#plan.files.write(`${this.#plan.slot.cgroup}/cgroup.${name}`, String(value));
   }
 
-  #hasEvent(name: 'frozen' | 'populated'): boolean {
+  #cgroupIs(name: 'frozen' | 'populated'): boolean {
     return this.#plan.files.readText(`${this.#plan.slot.cgroup}/cgroup.events`).includes(`${name} 1`);
   }
 

@@ -31,20 +31,21 @@ export interface RootPlan {
 
 export class NodeRoot {
   readonly account: Account;
+  /** As the agent sees it. */
+  readonly path: string;
   readonly #guest: Guest;
   readonly #files: GuestFiles;
   readonly #plan: RootPlan;
-  readonly #path: string;
 
   constructor(guest: Guest, files: GuestFiles, plan: RootPlan) {
     const { directory, image, mountWindow } = plan;
     this.#guest = guest;
     this.#files = files;
     this.#plan = plan;
-    this.#path = `${directory}/root`;
+    this.path = `${directory}/root`;
     for (const name of ['root', 'upper', 'work']) files.makeDirectory(`${directory}/${name}`);
     const layers = `lowerdir=${mountWindow(image.window)},upperdir=${directory}/upper,workdir=${directory}/work`;
-    guest.call('mount', 'overlay', this.#path, 'overlay', 0, layers);
+    guest.call('mount', 'overlay', this.path, 'overlay', 0, layers);
     this.account = this.enter(() => this.#findAccount());
     this.enter(() => {
       for (const path of ['/etc', '/proc', '/sys', '/dev', image.workingDirectory]) files.makeDirectory(path);
@@ -59,18 +60,13 @@ export class NodeRoot {
     this.attachDisk();
   }
 
-  /** As the agent sees it. */
-  get path(): string {
-    return this.#path;
-  }
-
   /**
    * The agent's absolute paths in `work` begin at the node's root, where the image's links lead to the right places.
    * Relative paths still begin at the guest's root.
    */
   enter<T>(work: () => T): T {
     const outside = this.#files.open('/');
-    this.#guest.call('chroot', this.#path);
+    this.#guest.call('chroot', this.path);
     try {
       return work();
     } finally {
@@ -82,7 +78,7 @@ export class NodeRoot {
 
   /** Turns a path of the agent into the node's own. Undefined if it lies outside this root. */
   findInside(path: string): string | undefined {
-    return `${path}/`.startsWith(`${this.#path}/`) ? path.slice(this.#path.length) || '/' : undefined;
+    return `${path}/`.startsWith(`${this.path}/`) ? path.slice(this.path.length) || '/' : undefined;
   }
 
   /** Also mounts the volumes, which may lie inside the data directory. */
@@ -123,6 +119,7 @@ export class NodeRoot {
     });
   }
 
+  /** Call within `enter`. The source is made relative, so that it is a path of the guest and not of the node. */
   #bind(source: string, target: string): void {
     this.#guest.call('mount', `.${source}`, target, 0, MOUNT.bind, 0);
   }
@@ -131,13 +128,10 @@ export class NodeRoot {
   #findAccount(): Account {
     const { user: given } = this.#plan.image;
     if (given === '') return { uid: 0, gid: 0, groups: [], home: '/root' };
-    const readRows = (path: string): string[][] =>
-      this.#files.exists(path)
-        ? this.#files
-            .readText(path)
-            .split('\n')
-            .map((line) => line.split(':'))
-        : [];
+    const readRows = (path: string): string[][] => {
+      const lines = this.#files.exists(path) ? this.#files.readText(path).split('\n') : [];
+      return lines.map((line) => line.split(':'));
+    };
     const find = (rows: string[][], key: string): string[] | undefined =>
       rows.find(([name, , number]) => name === key || number === key);
     const [user, group = ''] = given.split(':');

@@ -38,11 +38,10 @@ export class GuestSocket implements SocketEnd {
   #state: 'connecting' | 'open' | 'closed' = 'connecting';
   /** What the guest's send buffer has not taken. */
   #unsent: Buffer = Buffer.alloc(0);
-  /** What follows the unsent bytes. */
-  #finish: 'shutdown' | 'close' | undefined;
+  #afterUnsent: 'shutdown' | 'close' | undefined;
   #isReading = true;
-  #hasEnded = false;
-  #watched: number = EPOLL.out;
+  #hasPeerEnded = false;
+  #watchedEvents: number = EPOLL.out;
 
   constructor(guest: Guest, harness: SimHost, remote: Endpoint) {
     this.#guest = guest;
@@ -54,8 +53,8 @@ export class GuestSocket implements SocketEnd {
     const result = guest.tryCall('connect', this.#file, address, address.length);
     guest.tryCall('getsockname', this.#file, address, packInts(address.length));
     this.local = { node: HARNESS, address: GATEWAY, port: address.readUInt16BE(2) };
-    this.#watch = guest.watch(this.#file, this.#watched, (events) => this.#handle(events));
-    if (result < 0 && result !== -ERRNO.EINPROGRESS) this.#breakLater(result);
+    this.#watch = guest.watch(this.#file, this.#watchedEvents, (events) => this.#handle(events));
+    if (result < 0 && result !== -ERRNO.EINPROGRESS) this.#failInNextEvent(result);
   }
 
   get roomBytes(): number {
@@ -69,11 +68,12 @@ export class GuestSocket implements SocketEnd {
   send(segment: Segment): void {
     if (this.#state === 'closed') return;
     if (segment === 'reset') {
+      // With a linger time of 0, closing sends a reset.
       this.#setOption(OPTION.linger, 1, 0);
-      this.#release();
+      this.#closeNow();
       return;
     }
-    if (typeof segment === 'string') this.#finish ??= 'shutdown';
+    if (typeof segment === 'string') this.#afterUnsent ??= 'shutdown';
     else this.#unsent = Buffer.concat([this.#unsent, segment]);
     this.#flush();
   }
@@ -81,8 +81,8 @@ export class GuestSocket implements SocketEnd {
   close(): void {
     this.receive = () => undefined;
     this.drained = undefined;
-    this.#finish = 'close';
-    if (this.#state === 'connecting') this.#release();
+    this.#afterUnsent = 'close';
+    if (this.#state === 'connecting') this.#closeNow();
     else this.#flush();
   }
 
@@ -112,12 +112,12 @@ export class GuestSocket implements SocketEnd {
   #read(): void {
     const bytes = this.#guest.read(this.#file);
     if (typeof bytes === 'number') {
-      if (bytes !== -ERRNO.EAGAIN) this.#break(bytes);
+      if (bytes !== -ERRNO.EAGAIN) this.receive(this.#closeWithError(bytes));
     } else if (bytes.length > 0) this.receive(bytes);
     // After the peer's FIN, only the end of the whole connection wakes the socket.
-    else if (this.#hasEnded) this.#release();
+    else if (this.#hasPeerEnded) this.#closeNow();
     else {
-      this.#hasEnded = true;
+      this.#hasPeerEnded = true;
       this.#updateWatch();
       this.receive('end');
     }
@@ -129,44 +129,41 @@ export class GuestSocket implements SocketEnd {
       const bytes = this.#unsent.subarray(0, ROOM_BYTES);
       const count = this.#guest.tryCall('sendto', this.#file, bytes, bytes.length, SOCKET.noSignal);
       if (count < 0 && count !== -ERRNO.EAGAIN) {
-        this.#breakLater(count);
+        this.#failInNextEvent(count);
         return;
       }
       this.#unsent = this.#unsent.subarray(Math.max(0, count));
       if (!this.isFull) this.drained?.();
     }
-    if (this.#unsent.length === 0 && this.#finish === 'close') this.#release();
-    if (this.#unsent.length === 0 && this.#finish === 'shutdown')
+    if (this.#unsent.length === 0 && this.#afterUnsent === 'close') this.#closeNow();
+    if (this.#unsent.length === 0 && this.#afterUnsent === 'shutdown')
       this.#guest.tryCall('shutdown', this.#file, SHUT_WRITE);
     this.#updateWatch();
   }
 
   #updateWatch(): void {
-    const reads = this.#isReading && !this.#hasEnded;
+    const reads = this.#isReading && !this.#hasPeerEnded;
     const wanted = (reads ? EPOLL.in : 0) | (this.#unsent.length > 0 ? EPOLL.out : 0);
-    if (this.#state !== 'open' || wanted === this.#watched) return;
-    this.#watched = wanted;
+    if (this.#state !== 'open' || wanted === this.#watchedEvents) return;
+    this.#watchedEvents = wanted;
     this.#watch.change(wanted);
   }
 
   /** The owner expects each segment in an event of its own. */
-  #breakLater(error: number): void {
-    const segment = this.#fail(error);
+  #failInNextEvent(error: number): void {
+    const segment = this.#closeWithError(error);
     this.#harness.after(0, () => this.receive(segment), 'io');
   }
 
-  #break(error: number): void {
-    this.receive(this.#fail(error));
-  }
-
-  #fail(error: number): Segment {
+  /** Returns the segment that tells the owner of the error. */
+  #closeWithError(error: number): Segment {
     const segment = this.#state === 'connecting' ? 'refused' : 'reset';
     this.hasTimedOut = error === -ERRNO.ETIMEDOUT;
-    this.#release();
+    this.#closeNow();
     return segment;
   }
 
-  #release(): void {
+  #closeNow(): void {
     if (this.#state !== 'closed') this.#watch.close();
     this.#state = 'closed';
     this.#unsent = Buffer.alloc(0);

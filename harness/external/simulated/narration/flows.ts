@@ -26,8 +26,8 @@ export interface Flow {
 
 export interface FlowContext {
   readonly world: World;
-  /** A number for this thing, which is unique in the run. */
-  getId(thing: object): number;
+  /** The same number for the same message, and unique in the run. */
+  getId(message: object): number;
 }
 
 /** From an instance to a database or another instance, or back. */
@@ -41,10 +41,10 @@ export class MessageFlow implements Flow {
   #arrivedBytes = 0;
   #isClosed = false;
 
-  constructor(context: FlowContext, link: Link, read: (bytes: Buffer) => Message[]) {
+  constructor(context: FlowContext, link: Link, decode: (bytes: Buffer) => Message[]) {
     this.#context = context;
     this.#link = link;
-    this.#decode = read;
+    this.#decode = decode;
   }
 
   sent(segment: Segment): string | undefined {
@@ -112,8 +112,8 @@ interface Request extends ClientOperation {
  * What no operation sends is a probe, or controls a fault.
  */
 export class RequestFlow implements Flow {
-  /** Known once the connection has passed the clients' proxy. */
-  instance = { node: '', hasStart: false };
+  /** Set once the connection has passed the clients' proxy. `callsFunctions`: it serves what `start` has returned. */
+  instance = { node: '', callsFunctions: false };
   /** The operation that has written last. */
   operation: ClientOperation | undefined;
   readonly #context: FlowContext;
@@ -135,8 +135,8 @@ export class RequestFlow implements Flow {
     const last = this.#pending.at(-1) ?? this.#unanswered;
     this.#sentBytes += segment.length;
     const end = this.#sentBytes;
-    // The rest of a request, such as its body.
-    if (http === undefined && last !== undefined && operation === this.operation) last.end = end;
+    const continuesLastRequest = http === undefined && last !== undefined && operation === this.operation;
+    if (continuesLastRequest) last.end = end;
     else if (operation !== undefined) this.#pending.push({ ...operation, http, end });
     this.operation = operation;
     return operation?.invocation.f;
@@ -148,7 +148,7 @@ export class RequestFlow implements Flow {
     while (this.#pending.length > 0 && this.#pending[0].end <= this.#arrivedBytes) {
       const [request] = this.#pending.splice(0, 1);
       const { invocation, process, invokedNs } = request;
-      const http = this.instance.hasStart ? undefined : request.http;
+      const http = this.instance.callsFunctions ? undefined : request.http;
       const body = defined({ http, key: invocation.key, value: invocation.value });
       this.#unanswered = request;
       this.#context.world.note({ what: 'request', ...this.#createEventFields(request), body });
@@ -167,7 +167,7 @@ export class RequestFlow implements Flow {
       if (typeof segment === 'string')
         world.note({ ...fields, kind: 'lost', answer: 'the connection ended' });
       else {
-        const answer = this.instance.hasStart
+        const answer = this.instance.callsFunctions
           ? readOutcome(segment)
           : defined({ status: readStatus(segment), bytes: segment.length });
         world.note({ ...fields, kind: 'answer', answer });

@@ -1,9 +1,6 @@
 /**
- * Reports what a simulated application does to observers and the debugger, as the events of node programs: requests,
- * messages and timers. It changes nothing, and exists only in runs that are observed.
- *
- * The harness's proxies count as part of the network, so a statement arrives when the server gets it. A proxy dials in
- * the same event in which it accepts, which shows that the two connections belong together.
+ * Taps the connections of a simulated application, and reports them as requests, messages and timers (README.md). It
+ * changes nothing, and exists only in runs that are observed.
  */
 import { callers } from '../../../client/caller.ts';
 import { type Link, linkName } from '../../../cluster/cluster.ts';
@@ -24,15 +21,18 @@ interface Connection {
   readonly back: Flow;
 }
 
-/** Who holds an end of TCP. A proxy accepts at its `entrance`, and dials from its `exit`. */
 type Holder = 'client' | 'instance' | 'entrance' | 'exit' | 'server';
+type Side = 'near' | 'far';
 
-/** Data is reported at the programs. Opening and closing are reported as an instance sees them, up to its proxy. */
+/** A segment passes up to four ends. Data is reported at the programs, and signals between a program and its proxy. */
 function isReportedAt(holder: Holder, segment: Segment): boolean {
   if (holder === 'exit') return false;
   const isSignal = typeof segment === 'string';
   return isSignal ? holder !== 'server' : holder !== 'entrance';
 }
+
+const isNode = (holder: Holder): boolean => holder === 'instance' || holder === 'server';
+const findHolder = (sender: NodeId): Holder => (sender === HARNESS ? 'client' : 'instance');
 
 function isProbing({ forth }: Connection): boolean {
   return forth instanceof RequestFlow && forth.operation === undefined;
@@ -50,65 +50,65 @@ interface Arrival {
 export class Narrator implements Tap, FlowContext {
   readonly world: World;
   readonly #roles: ReadonlyMap<NodeId, Role>;
-  readonly #hasStart: boolean;
+  readonly #callsFunctions: boolean;
   readonly #ids = new WeakMap<object, number>();
   /** The last datagram from each port of the harness to each node. The next one back is its response. */
   readonly #lastDatagrams = new Map<string, Connection>();
   #lastId = 0;
   #connections = 0;
+  /** Set only while a segment is delivered. Whatever is dialled or run meanwhile was caused by that segment. */
   #arrival: Arrival | undefined;
   /** Most timers only poll, so a timer is reported only if its callback sends something. */
   #timer: { readonly node: NodeId; readonly event: number } | undefined;
 
-  /** @param hasStart whether requests go to the functions that `start` has returned, and not to a server */
-  constructor(world: World, roles: ReadonlyMap<NodeId, Role>, hasStart: boolean) {
-    this.#hasStart = hasStart;
+  /** @param callsFunctions whether requests go to the functions that `start` has returned, and not to a server */
+  constructor(world: World, roles: ReadonlyMap<NodeId, Role>, callsFunctions: boolean) {
+    this.#callsFunctions = callsFunctions;
     this.world = world;
     this.#roles = roles;
   }
 
-  getId(thing: object): number {
-    if (!this.#ids.has(thing)) this.#ids.set(thing, ++this.#lastId);
-    return this.#ids.get(thing) as number;
+  getId(message: object): number {
+    return this.#ids.getOrInsertComputed(message, () => ++this.#lastId);
   }
 
   dialled({ from, to }: Link): ReturnType<Tap['dialled']> {
     const role = this.#roles.get(to);
-    const isToInstance = role !== undefined && role.protocol === undefined;
-    if (from !== HARNESS && (role === undefined || from === to)) return [];
+    const isUnreported = from !== HARNESS && (role === undefined || from === to);
+    if (isUnreported) return [];
+    // A proxy dials while it accepts, so this TCP connection continues the one whose `open` has just arrived.
     const arrival = this.#arrival;
     const isRelayed = arrival?.holder === 'entrance' && arrival.segment === 'open';
-    const connection = isRelayed ? arrival.connection : this.#open({ from, to });
-    const { forth, back } = connection;
-    if (forth instanceof RequestFlow && isToInstance) forth.instance = { node: to, hasStart: this.#hasStart };
-    const dialler = from === HARNESS ? 'client' : 'instance';
-    const near = isRelayed ? 'exit' : dialler;
-    const serviceEnd = isRelayed && forth instanceof MessageFlow ? 'server' : 'entrance';
-    const far = isToInstance ? 'instance' : serviceEnd;
-    return [this.#tap(connection, back, near, far), this.#tap(connection, forth, far, near)];
+    const connection = isRelayed ? arrival.connection : this.#createConnection({ from, to });
+    const { forth } = connection;
+    const isToInstance = role !== undefined && role.protocol === undefined;
+    if (forth instanceof RequestFlow && isToInstance)
+      forth.instance = { node: to, callsFunctions: this.#callsFunctions };
+    const near = isRelayed ? 'exit' : findHolder(from);
+    if (isToInstance) return this.#tapBothEnds(connection, { near, far: 'instance' });
+    const hasPassedStatementProxy = isRelayed && forth instanceof MessageFlow;
+    return this.#tapBothEnds(connection, { near, far: hasPassedStatementProxy ? 'server' : 'entrance' });
   }
 
   posted(from: Endpoint, to: Endpoint): ReturnType<Tap['posted']> {
     if (from.node === to.node) return [];
     if (to.node === HARNESS) {
-      const asked = this.#lastDatagrams.get(`${to.port} ${from.node}`);
-      return asked === undefined ? [] : [this.#tap(asked, asked.forth, 'instance', 'client')];
+      const request = this.#lastDatagrams.get(`${to.port} ${from.node}`);
+      return request === undefined ? [] : [this.#tap(request, 'far', { near: 'client', far: 'instance' })];
     }
     const link = { from: from.node, to: to.node };
     // The datagrams of a link share one name, so that a rerun can delay them together, like the bytes of a connection.
-    const connection = this.#open(link, `datagrams ${linkName(link)}`);
-    const { forth, back } = connection;
-    if (forth instanceof RequestFlow) {
-      forth.instance = { node: to.node, hasStart: false };
+    const connection = this.#createConnection(link, `datagrams ${linkName(link)}`);
+    if (connection.forth instanceof RequestFlow) {
+      connection.forth.instance = { node: to.node, callsFunctions: false };
       this.#lastDatagrams.set(`${from.port} ${to.node}`, connection);
     }
-    const near = from.node === HARNESS ? 'client' : 'instance';
-    return [this.#tap(connection, back, near, 'instance'), this.#tap(connection, forth, 'instance', near)];
+    return this.#tapBothEnds(connection, { near: findHolder(from.node), far: 'instance' });
   }
 
   turn(node: NodeId, what: 'start' | 'timer' | 'io', run: () => void): () => void {
     const { world } = this;
-    // A paused instance gets its input only later.
+    // The arrival is reported only when the turn runs, which is later if the instance is paused.
     const arrival = this.#arrival;
     this.#arrival = undefined;
     return () => {
@@ -119,16 +119,16 @@ export class Narrator implements Tap, FlowContext {
     };
   }
 
-  /** Call before a statement proxy breaks a connection. Returns false in a rerun that leaves out this fault. */
-  readonly mayBreak = (): boolean => {
+  /** Reports the arriving message as dropped by a fault. Returns false in a rerun that leaves out this fault. */
+  readonly tryDropMessage = (): boolean => {
     if (this.world.isSparing) return false;
     this.#arrival?.flow.dropped?.(this.#arrival.position);
     return true;
   };
 
-  #open({ from, to }: Link, name = `connection ${++this.#connections}`): Connection {
+  #createConnection({ from, to }: Link, name = `connection ${++this.#connections}`): Connection {
     if (from === HARNESS) {
-      // A fault sends the copy of a request while the original reaches the proxy.
+      // A fault that duplicates a request dials while the original arrives. The copy belongs to the same operation.
       const original = this.#arrival?.flow instanceof RequestFlow ? this.#arrival.flow.operation : undefined;
       const forth = new RequestFlow(this, () => original ?? callers.getStore()?.thread.operation);
       return { name, forth, back: forth.responses };
@@ -141,29 +141,34 @@ export class Narrator implements Tap, FlowContext {
     };
   }
 
-  /** @param flow the direction that this end receives */
-  #tap(connection: Connection, flow: Flow, holder: Holder, peer: Holder): EndTap {
-    const { forth, back, name } = connection;
-    const outgoing = flow === forth ? back : forth;
+  #tapBothEnds(connection: Connection, holders: Record<Side, Holder>): [EndTap, EndTap] {
+    return [this.#tap(connection, 'near', holders), this.#tap(connection, 'far', holders)];
+  }
+
+  #tap(connection: Connection, side: Side, holders: Record<Side, Holder>): EndTap {
+    const holder = holders[side];
+    const peer = holders[side === 'near' ? 'far' : 'near'];
+    const incoming = side === 'near' ? connection.back : connection.forth;
+    const outgoing = side === 'near' ? connection.forth : connection.back;
     let position = 0;
     return {
       sent: (segment) => {
         if (holder === 'instance' && !isProbing(connection)) this.#reportTimer();
         const kind = isReportedAt(holder, segment) ? outgoing.sent(segment) : undefined;
-        const isInput = (peer === 'instance' || peer === 'server') && !isProbing(connection);
-        return { kind, connection: isInput && typeof segment !== 'string' ? name : undefined };
+        const isDataForNode = isNode(peer) && typeof segment !== 'string' && !isProbing(connection);
+        return { kind, connection: isDataForNode ? connection.name : undefined };
       },
       receive: (segment, deliver) => {
         if (typeof segment !== 'string') position += segment.length;
-        // The kernel accepts or refuses a connection without the program.
-        const awaitsTurn = holder === 'instance' && !(segment === 'open' && flow === forth);
-        if (!awaitsTurn && isReportedAt(holder, segment)) flow.arrived?.(segment);
-        this.#arrival = { holder, connection, flow, segment, position };
+        // `turn` reports what reaches an instance, except a new connection, which the kernel accepts by itself.
+        const awaitsTurn = holder === 'instance' && !(segment === 'open' && side === 'far');
+        if (!awaitsTurn && isReportedAt(holder, segment)) incoming.arrived?.(segment);
+        this.#arrival = { holder, connection, flow: incoming, segment, position };
         deliver();
         this.#arrival = undefined;
       },
       closed: (why) => {
-        if (holder === 'instance' || holder === 'server') flow.closed?.(why);
+        if (isNode(holder)) incoming.closed?.(why);
       },
     };
   }

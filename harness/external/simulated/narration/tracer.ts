@@ -9,9 +9,9 @@ import { Recorder } from '../../origins/recorder.ts';
 import type { Tracer } from '../../origins/tracer.ts';
 
 /** Enough for all of a shrunk run. */
-const STACKS = 30_000;
+const INITIAL_STACKS = 30_000;
 
-const outside = <T>(run: () => T): T => runOnHost(undefined, run);
+const runUnsimulated = <T>(run: () => T): T => runOnHost(undefined, run);
 
 export class SimulatedTracer implements Tracer {
   readonly #origins = new Origins();
@@ -21,11 +21,10 @@ export class SimulatedTracer implements Tracer {
 
   constructor(simulation: Simulation) {
     const { harness } = simulation;
-    const isInside = (): boolean => (currentHost() ?? harness) !== harness;
+    const isApplicationRunning = (): boolean => (currentHost() ?? harness) !== harness;
     this.#simulation = simulation;
-    this.#recorder = outside(
-      () => new Recorder({ stacks: STACKS, isInside, outside, noted: () => undefined }),
-    );
+    const options = { initialStacks: INITIAL_STACKS, isApplicationRunning, runUnsimulated };
+    this.#recorder = runUnsimulated(() => new Recorder({ ...options, onNotes: () => undefined }));
     // A subscription on a simulated host gets only that host's events, and the clients run on the harness's host.
     this.#stopFollowing = runOnHost(harness, () => this.#origins.followClients());
   }
@@ -42,7 +41,7 @@ export class SimulatedTracer implements Tracer {
     const { world, harness } = this.#simulation;
     for (const [statement, origin] of this.origins.join(world.observer?.statements ?? [], true))
       Object.assign(statement, origin);
-    outside(() => this.#recorder.stop());
+    runUnsimulated(() => this.#recorder.stop());
     runOnHost(harness, this.#stopFollowing);
   }
 }

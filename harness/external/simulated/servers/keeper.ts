@@ -24,9 +24,10 @@ const NOTES = [
   ...(['closed', 'started', 'exited', 'died', 'spins', 'blocks', 'gone'] as const),
 ];
 export const INPUT_MAX = 1 << 18;
-const TURN_HEAD = 48;
-const NOTE_HEAD = 12;
+const TURN_HEAD_BYTES = 48;
+const NOTE_HEAD_BYTES = 12;
 const WAKE_SIGNAL = 40;
+const COMMAND = { start: 's', kill: 'k' };
 const IDLE_MS = 10_000;
 
 /** What a process learns as its turn begins. The subject is a connection or a child. */
@@ -51,7 +52,7 @@ export interface Moment {
 
 /** As large as a pipe can be, so that a read never ends inside a note. */
 const scratch = Buffer.allocUnsafeSlow(1 << 20);
-const turnHead = new Float64Array(scratch.buffer, 0, TURN_HEAD / 8);
+const turnHead = new Float64Array(scratch.buffer, 0, TURN_HEAD_BYTES / 8);
 const idle = new Map<Keeper, NodeJS.Timeout>();
 
 export class Keeper {
@@ -133,7 +134,7 @@ export class Keeper {
     ftruncateSync(this.#log);
     this.#logAt = 0;
     this.#writeTurn(moment, { kind: 'nothing' });
-    attempt(() => writeSync(this.#commands, 's'));
+    attempt(() => writeSync(this.#commands, COMMAND.start));
   }
 
   /** Begins a turn. If the process is gone, the next note says so. */
@@ -157,9 +158,10 @@ export class Keeper {
       this.#isLost = true;
       return { kind: 'lost', subject: 0, bytes: unread };
     }
+    // The head of a note has three 32-bit numbers: its kind, its subject, and the length of its bytes.
     const at = this.#unreadAt;
-    this.#unreadAt += NOTE_HEAD + unread.readInt32LE(at + 8);
-    const bytes = unread.subarray(at + NOTE_HEAD, this.#unreadAt);
+    this.#unreadAt += NOTE_HEAD_BYTES + unread.readInt32LE(at + 8);
+    const bytes = unread.subarray(at + NOTE_HEAD_BYTES, this.#unreadAt);
     return { kind: NOTES[unread.readInt32LE(at)], subject: unread.readInt32LE(at + 4), bytes };
   }
 
@@ -173,7 +175,7 @@ export class Keeper {
 
   /** Returns when no process of the server is left. */
   kill(): void {
-    attempt(() => writeSync(this.#commands, 'k'));
+    attempt(() => writeSync(this.#commands, COMMAND.kill));
     while (!['gone', 'lost'].includes(this.readNote().kind));
   }
 
@@ -183,9 +185,9 @@ export class Keeper {
   }
 
   #writeTurn({ nowUs, wallOffsetUs, seed }: Moment, { kind, subject = 0, bytes }: Input): void {
-    const length = bytes?.copy(scratch, TURN_HEAD) ?? 0;
+    const length = bytes?.copy(scratch, TURN_HEAD_BYTES) ?? 0;
     turnHead.set([nowUs, wallOffsetUs, seed, INPUTS.indexOf(kind), subject, length]);
-    writeSync(this.#turn, scratch, 0, TURN_HEAD + length, 0);
+    writeSync(this.#turn, scratch, 0, TURN_HEAD_BYTES + length, 0);
   }
 
   /** Closing the pipe of commands makes the keeper process exit. */

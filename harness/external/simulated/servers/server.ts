@@ -24,6 +24,7 @@ const TURN_LIMIT_MS = 30_000;
 const TURNS_AT_ONCE = 1000;
 /** Redis 8 on Arm reads the time from a register, which no library can replace. */
 const READS_REAL_CLOCK = /\* monotonic clock: (?!POSIX)/;
+const NO_DEADLINE = Infinity;
 const NOTHING: Input = { kind: 'nothing' };
 
 export interface ServerOptions extends Pick<InstanceOptions, 'id' | 'wall' | 'output' | 'exited'> {
@@ -54,11 +55,11 @@ export class SimulatedServer {
   #connections = new Connections(() => undefined);
   #state: NodeState = 'down';
   #isListening = false;
-  #isBusy = false;
+  #isGivingTurns = false;
   #seed = 0;
   #clockMs = 0;
-  #log = '';
-  #ending: Note | undefined;
+  #unreportedLog = '';
+  #unreportedEnding: Note | undefined;
 
   constructor(options: ServerOptions) {
     this.#options = options;
@@ -150,30 +151,33 @@ export class SimulatedServer {
     return Promise.resolve();
   }
 
-  /** Makes a change, and gives turns until all processes wait. Callbacks come last, since they may call back. */
+  /**
+   * Makes a change, and gives turns until all processes wait. A nested call only makes its change, because the outer
+   * call is still giving turns. The owner's callbacks come last, since they may call this server again.
+   */
   #changeAndRun(change: () => void): void {
-    if (this.#isBusy) {
+    if (this.#isGivingTurns) {
       change();
       return;
     }
-    this.#isBusy = true;
+    this.#isGivingTurns = true;
     try {
       runOnHost(undefined, () => {
         change();
         this.#giveTurns();
       });
     } finally {
-      this.#isBusy = false;
+      this.#isGivingTurns = false;
     }
     this.#report();
   }
 
   #report(): void {
     const { id, output, exited, fail } = this.#options;
-    const ending = this.#ending;
-    const lines = this.#log.slice(0, this.#log.lastIndexOf('\n') + 1);
-    this.#ending = undefined;
-    this.#log = this.#log.slice(lines.length);
+    const ending = this.#unreportedEnding;
+    const lines = this.#unreportedLog.slice(0, this.#unreportedLog.lastIndexOf('\n') + 1);
+    this.#unreportedEnding = undefined;
+    this.#unreportedLog = this.#unreportedLog.slice(lines.length);
     if (lines !== '') output(lines);
     if (ending?.kind === 'exited') exited(`exit code ${ending.subject}`);
     else if (ending !== undefined) fail(explainFailure(ending, this.#options));
@@ -217,13 +221,14 @@ export class SimulatedServer {
     return { nowUs: Math.floor(world.now / 1000), wallOffsetUs, seed: this.#seed };
   }
 
+  /** A turn ends with the note `parked`, when the process would wait. */
   #readTurnNotes(running: ServerProcess): void {
-    const leaving: number[] = [];
+    const exitedPids: number[] = [];
     let note: Note;
     while ((note = this.#keeper.readNote()).kind !== 'parked') {
-      if (note.kind === 'left') leaving.push(note.subject);
-      else if (!this.#apply(note, running)) {
-        this.#ending = note;
+      if (note.kind === 'left') exitedPids.push(note.subject);
+      else if (!this.#tryApplyNote(note, running)) {
+        this.#unreportedEnding = note;
         this.#stop();
         return;
       }
@@ -232,11 +237,11 @@ export class SimulatedServer {
     // The note `parked` has two doubles: the process's next deadline and its wall clock, in microseconds.
     this.#setTimer(running, note.bytes.readDoubleLE(0));
     this.#clockMs = note.bytes.readDoubleLE(8) / 1000;
-    for (const pid of leaving) this.#reap(pid);
+    for (const pid of exitedPids) this.#reap(pid);
   }
 
   /** Returns false if the note ends the server. */
-  #apply({ kind, subject, bytes }: Note, running: ServerProcess): boolean {
+  #tryApplyNote({ kind, subject, bytes }: Note, running: ServerProcess): boolean {
     const connections = this.#connections;
     if (kind === 'sent') connections.write(subject, bytes);
     else if (kind === 'woke') this.#wake(subject);
@@ -244,7 +249,7 @@ export class SimulatedServer {
     else if (kind === 'watches') connections.setReader(subject, running.pid);
     else if (kind === 'closed') connections.release(subject, running.pid);
     else if (kind === 'listens') this.#isListening = subject === 1;
-    else if (kind === 'logged') this.#log += this.#keeper.readLog();
+    else if (kind === 'logged') this.#unreportedLog += this.#keeper.readLog();
     else if (kind === 'started') {
       running.pid = subject;
       this.#processes.set(subject, running);
@@ -261,7 +266,7 @@ export class SimulatedServer {
     if (deadlineUs === parked.timer?.deadlineUs) return;
     if (parked.timer !== undefined) world.cancel(parked.timer.event);
     parked.timer = undefined;
-    if (deadlineUs === Infinity) return;
+    if (deadlineUs === NO_DEADLINE) return;
     const wake = (): void => {
       parked.timer = undefined;
       this.#changeAndRun(() => this.#ready.add(parked));
@@ -280,7 +285,7 @@ export class SimulatedServer {
   }
 
   #removeProcess(ended: ServerProcess): void {
-    this.#setTimer(ended, Infinity);
+    this.#setTimer(ended, NO_DEADLINE);
     this.#processes.delete(ended.pid);
     this.#ready.delete(ended);
   }
@@ -289,8 +294,8 @@ export class SimulatedServer {
     this.#state = 'down';
     this.#isListening = false;
     this.#keeper.kill();
-    this.#log += this.#keeper.readLog();
-    if (this.#log !== '' && !this.#log.endsWith('\n')) this.#log += '\n';
+    this.#unreportedLog += this.#keeper.readLog();
+    if (this.#unreportedLog !== '' && !this.#unreportedLog.endsWith('\n')) this.#unreportedLog += '\n';
     this.#connections.closeAll([...this.#ready].flatMap(({ inbox }) => inbox));
     for (const ended of this.#processes.values()) this.#removeProcess(ended);
   }

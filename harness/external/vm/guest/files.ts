@@ -64,11 +64,8 @@ export class GuestFiles {
   /** Empty if there is no such link. */
   readLink(path: string): string {
     const target = Buffer.alloc(PATH_BYTES_MAX);
-    return target.toString(
-      'utf8',
-      0,
-      Math.max(0, this.#guest.tryCall('readlink', path, target, target.length)),
-    );
+    const length = this.#guest.tryCall('readlink', path, target, target.length);
+    return length < 0 ? '' : target.toString('utf8', 0, length);
   }
 
   readSize(file: number): number {

@@ -58,7 +58,7 @@ export class Guest implements SimPeer {
   readonly #readBuffer = Buffer.alloc(READ_BYTES);
   /** The guest's monotonic clock at time 0 of the world. */
   #originNs = 0;
-  #nowNs = 0;
+  #monotonicNs = 0;
   #usedBytes = 0;
 
   constructor(qemu: Qemu, world: World, harness: SimHost) {
@@ -67,7 +67,7 @@ export class Guest implements SimPeer {
     this.#harness = harness;
     this.#mailbox = qemu.channel.mailbox;
     this.#awaitGate();
-    this.#originNs = this.#nowNs - world.now;
+    this.#originNs = this.#monotonicNs - world.now;
     this.#epoll = this.tryCall('epoll_create', OPEN.cloexec);
     // No node then runs between two calls of the host, unless a call has to wait.
     this.tryCall('sched_setscheduler', 0, REAL_TIME_NOT_INHERITED, packInts(HIGHEST_PRIORITY));
@@ -75,7 +75,7 @@ export class Guest implements SimPeer {
 
   /** The guest's time, on the world's clock. It is a little ahead of the world. */
   get nowNs(): number {
-    return this.#nowNs - this.#originNs;
+    return this.#monotonicNs - this.#originNs;
   }
 
   /** Converts a time of the guest's monotonic clock. */
@@ -111,13 +111,8 @@ export class Guest implements SimPeer {
 
   /** Returns the next bytes, which are empty at the end of the file, or a negative error number. */
   read(file: number, offset?: number): Buffer | number {
-    const length = this.tryCall(
-      offset === undefined ? 'read' : 'pread',
-      file,
-      this.#readBuffer,
-      READ_BYTES,
-      offset ?? 0,
-    );
+    const call = offset === undefined ? 'read' : 'pread';
+    const length = this.tryCall(call, file, this.#readBuffer, READ_BYTES, offset ?? 0);
     return length < 0 ? length : Buffer.from(this.#readBuffer.subarray(0, length));
   }
 
@@ -143,7 +138,7 @@ export class Guest implements SimPeer {
     const sliceMs = Math.min(Math.max((dueNs - this.nowNs) / NANOS_PER_MS, SLICE_MS.min), SLICE_MS.max);
     const timeout = packTime(Math.ceil(sliceMs * NANOS_PER_MS));
     const count = this.tryCall('epoll_pwait2', this.#epoll, this.#events, EVENTS_MAX, timeout);
-    for (let at = 0; at < count; at++) this.#schedule(at, count);
+    for (let at = 0; at < count; at++) this.#scheduleReadyFile(at, count);
     return true;
   }
 
@@ -154,7 +149,7 @@ export class Guest implements SimPeer {
   }
 
   /** The events keep their order, and all of them run before the guest's next slice. */
-  #schedule(at: number, count: number): void {
+  #scheduleReadyFile(at: number, count: number): void {
     const events = this.#events.readUInt32LE(at * EVENT_BYTES);
     const file = this.#events.readInt32LE(at * EVENT_BYTES + Int32Array.BYTES_PER_ELEMENT);
     const listener = this.#listeners.get(file);
@@ -181,10 +176,11 @@ export class Guest implements SimPeer {
     return Number(this.#mailbox.readBigInt64LE(index * WORD_BYTES));
   }
 
+  /** Waits until the agent has finished its call, and reads its clock. Returns false if the guest has failed. */
   #awaitGate(): boolean {
     if (!this.#qemu.channel.awaitGate(POLL_MS))
       this.failure = runOnHost(undefined, () => this.#awaitLateGate());
-    this.#nowNs = this.#readWord(WORD.seconds) * 1e9 + this.#readWord(WORD.nanoseconds);
+    this.#monotonicNs = this.#readWord(WORD.seconds) * 1e9 + this.#readWord(WORD.nanoseconds);
     return this.failure === undefined;
   }
 

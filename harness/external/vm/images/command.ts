@@ -43,10 +43,8 @@ export function provideCommandImage(program: HostProgram, watch: BuildWatch): Pr
     defaults,
   });
   const inputs = [defaults, fingerprint(members)];
-  return provide(
-    { kind: 'command', inputs, doing: `building the image of ${program.command}`, build },
-    watch,
-  );
+  const doing = `building the image of ${program.command}`;
+  return provide({ kind: 'command', inputs, doing, build }, watch);
 }
 
 class CommandFiles {
@@ -61,7 +59,7 @@ class CommandFiles {
     const file = resolveCommand(command, base, `${field}.command`);
     this.#addProgram(file);
     for (const word of words)
-      for (const part of new Set([word, ...word.split(/[=:,\s]/)])) this.#addNamed(part);
+      for (const part of new Set([word, ...word.split(/[=:,\s]/)])) this.#addFileNamedBy(part);
     const libraryPath = this.#addLibraries(file);
     const [name] = user.split(':');
     const account = /^\d*$|^root$/.test(name) ? '' : `${name}:x:${USER_ID}:${USER_ID}::/:\n`;
@@ -97,29 +95,31 @@ class CommandFiles {
     if (shebang === null) return;
     const [interpreter, ...rest] = shebang[1].trim().split(/\s+/);
     this.#addSources(real, this.#toImagePath(real));
-    this.#keepAbsolute(interpreter);
+    this.#linkBaseIfNeeded(interpreter);
     this.#addProgram(interpreter);
-    const named = basename(interpreter) === 'env' ? rest.find((word) => !word.startsWith('-')) : undefined;
-    if (named === undefined) return;
-    const found = resolveCommand(named, this.#program.base, `${this.#program.field}.command`);
+    // In `#!/usr/bin/env python3`, the real interpreter is found on PATH.
+    const realInterpreter =
+      basename(interpreter) === 'env' ? rest.find((word) => !word.startsWith('-')) : undefined;
+    if (realInterpreter === undefined) return;
+    const found = resolveCommand(realInterpreter, this.#program.base, `${this.#program.field}.command`);
     this.#searchPath.add(dirname(this.#toImagePath(found)));
     this.#addProgram(found);
   }
 
   /** Adds what a word names, if it is a file, or a directory below the target's. `lib/*` is Java's way to name jars. */
-  #addNamed(word: string): void {
+  #addFileNamedBy(word: string): void {
     const path = resolve(this.#program.base, word.replace(/\/\*$/, ''));
     const found = KERNEL_PATH.test(path) ? undefined : attempt(() => statSync(path));
     const isBelowBase = this.#isInBase(path) && path !== this.#program.base;
     if (found === undefined || !(found.isFile() || isBelowBase) || changesByItself(path)) return;
     const placed = isAbsolute(word) ? this.#toImagePath(path) : join(APP, relative(this.#program.base, path));
-    this.#keepAbsolute(word);
+    this.#linkBaseIfNeeded(word);
     addTree(this.members, path, placed);
     this.#addSources(path, placed);
   }
 
   /** Makes an absolute path into the target's directory work. The image then depends on the place of that directory. */
-  #keepAbsolute(path: string): void {
+  #linkBaseIfNeeded(path: string): void {
     if (this.#isInBase(path) && this.#program.base !== APP)
       this.members.set(this.#program.base, { type: 'link', to: APP });
   }

@@ -23,6 +23,8 @@ import { INITRAMFS_FILE, KERNEL_FILE, providePackages, provideSystem } from './s
 /** The guest takes memory from this machine only as it uses it. */
 const MEMORY_MIB = 4096;
 
+type AssignWindow = (entry: Entry<ImageFacts>) => number;
+
 export interface Volume {
   readonly window: number;
   /** Its path in the image of that window. */
@@ -56,10 +58,12 @@ export async function provideMachine(
   const packages = await providePackages(watch);
   const system = await provideSystem(packages.directory, watch);
   const entries = new Map<string, Entry<ImageFacts>>([[system.about.hash, system]]);
-  const assignWindow = (entry: Entry<ImageFacts>): number => {
+  // Equal images share a window, whose number is its position in `entries`.
+  const assignWindow: AssignWindow = (entry) => {
     entries.getOrInsertComputed(entry.about.hash, () => entry);
     return [...entries.keys()].indexOf(entry.about.hash);
   };
+  // For each role: its first image, and then its upgraded one if it has any.
   const images = new Map<string, NodeImage[]>();
   for (const role of roles)
     for (const isUpgraded of role.spec.upgrade === undefined ? [false] : [false, true]) {
@@ -79,11 +83,8 @@ export async function provideMachine(
   const qemu = await describeQemu();
   const boot = [system.about.hash, listFixedFlags(hardware), hardware.windows.map(({ bytes }) => bytes)];
   const build = async (directory: string): Promise<null> => {
-    await takeSnapshot(
-      hardware,
-      directory,
-      AbortSignal.any([watch.signal, AbortSignal.timeout(BUILD_TIMEOUT_MS)]),
-    );
+    const signal = AbortSignal.any([watch.signal, AbortSignal.timeout(BUILD_TIMEOUT_MS)]);
+    await takeSnapshot(hardware, directory, signal);
     return null;
   };
   const doing = 'booting the guest for its snapshot (once, about half a minute)';
@@ -92,11 +93,11 @@ export async function provideMachine(
     hardware,
     snapshot: snapshot.directory,
     setup: { image: hashOf([boot, [...entries.keys()], [...images]]), kernel, qemu },
-    findImage: (role, { isUpgraded }) => (images.get(role) ?? [])[Number(isUpgraded)],
+    findImage: (role, { isUpgraded }) => (images.get(role) ?? [])[isUpgraded ? 1 : 0],
   };
 }
 
-interface Version {
+interface RoleVersion {
   readonly roles: readonly PlacedRole<Role>[];
   readonly role: PlacedRole<Role>;
   readonly base: string;
@@ -104,8 +105,8 @@ interface Version {
 }
 
 async function provideNodeImage(
-  { roles, role, base, isUpgraded }: Version,
-  assignWindow: (entry: Entry<ImageFacts>) => number,
+  { roles, role, base, isUpgraded }: RoleVersion,
+  assignWindow: AssignWindow,
   watch: BuildWatch,
 ): Promise<NodeImage> {
   const stage = { ...FIRST_STAGE, isUpgraded };
@@ -141,7 +142,7 @@ async function provideVolumes(
   { volumes = {} }: Role,
   base: string,
   field: string,
-  assignWindow: (entry: Entry<ImageFacts>) => number,
+  assignWindow: AssignWindow,
   watch: BuildWatch,
 ): Promise<Volume[]> {
   const members: Members = new Map();
@@ -160,12 +161,8 @@ async function provideVolumes(
     });
   if (mounts.length === 0) return [];
   const build = (directory: string): Promise<ImageFacts> => squashMembers(members, directory, watch.signal);
-  const recipe = {
-    kind: 'volumes',
-    inputs: fingerprint(members),
-    doing: 'building the image of the volumes',
-    build,
-  };
-  const window = assignWindow(await provide(recipe, watch));
+  const doing = 'building the image of the volumes';
+  const image = await provide({ kind: 'volumes', inputs: fingerprint(members), doing, build }, watch);
+  const window = assignWindow(image);
   return mounts.map((mount) => ({ ...mount, window }));
 }

@@ -17,7 +17,7 @@ import type { GuestNetwork } from '../network.ts';
 const RING_BYTES = 2 ** 21;
 /** Of each packet. Packets in the guest have up to 64 KiB, and a few of those must not fill the ring. */
 export const CAPTURED_BYTES = 4096;
-/** Offsets in the map's only value. A record that begins near the ring's end runs over it. */
+/** Offsets in the map's only value. A record never wraps, so there is spare room after the ring's end. */
 const RING = { written: 0, lastSize: 8, records: 16 };
 const RECORD = { time: 0, previousSize: 8, length: 12, interface: 16, type: 20, bytes: 24 };
 const VALUE_BYTES = RING.records + RING_BYTES + RECORD.bytes + CAPTURED_BYTES;
@@ -80,6 +80,7 @@ export class PacketRing {
     this.#callBpf(BPF.lookUp, (buffer, zeros) => packLongs(this.#map, zeros, buffer), value);
     const written = Number(value.readBigUInt64LE(RING.written));
     const sightings: Sighting[] = [];
+    // Each record has the size of the one before, so the loop walks back from the newest until one is overwritten.
     let size = value.readUInt32LE(RING.lastSize);
     for (let at = written - size; size > 0 && written - at <= RING_BYTES; at -= size) {
       const record = value.subarray(RING.records + (at % RING_BYTES));
@@ -130,7 +131,7 @@ function assembleFilter(map: number): Buffer {
   const instructions: Instruction[] = [
     { op: OP.copy, to: packet, from: 1 },
     { op: OP.loadWide, to: ring, from: MAP_VALUE, value: map },
-    { op: 0 },
+    { op: 0 }, // A wide load takes two instructions.
     // Find the record's place, and write its header.
     { op: OP.load64, to: written, from: ring, offset: RING.written },
     { op: OP.copy, to: record, from: written },

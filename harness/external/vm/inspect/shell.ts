@@ -134,10 +134,11 @@ async function relay(shell: Shell, wiring: Wiring, pid: number, cleanups: Dispos
     const hasSent = input.send();
     const sliceMs = idleMs > 0 && !hasSent ? SLICE_MS.idle : SLICE_MS.busy;
     const isQuiet = guest.call('poll', polled, watched.length, sliceMs) === 0;
-    if ((polled.readUInt16LE(READY_EVENTS_OFFSET) & EPOLL.in) !== 0) syncs.receive()?.release();
-    for (const output of outputs) output.receive(isQuiet);
+    const isSyncHeld = (polled.readUInt16LE(READY_EVENTS_OFFSET) & EPOLL.in) !== 0;
+    if (isSyncHeld) syncs.receive()?.release();
+    for (const output of outputs) output.receive({ flushesPartialLine: isQuiet });
     const lines = guest.read(requests);
-    if (typeof lines !== 'number') serve(shell, lines.toString());
+    if (typeof lines !== 'number') answerCommands(shell, lines.toString());
     idleMs = isQuiet && !hasSent ? beganMs + sliceMs - performance.now() : 0;
     await sleep(idleMs, input.arrived);
   }
@@ -145,7 +146,7 @@ async function relay(shell: Shell, wiring: Wiring, pid: number, cleanups: Dispos
   for (const output of outputs) output.drain();
 }
 
-function serve({ files, respond }: Shell, lines: string): void {
+function answerCommands({ files, respond }: Shell, lines: string): void {
   for (const [, pid, node, command] of lines.matchAll(/^(\d+) (\S+) (.+)$/gm)) {
     const words = command.trim().split(/ +/);
     try {
@@ -193,7 +194,7 @@ class Input implements Disposable {
   }
 }
 
-/** Passes on whole lines if it can, because the stream hides only the secrets that lie within one write. */
+/** Passes on whole lines if it can, because the stream masks a secret only if it lies within one write. */
 class Output {
   readonly file: number;
   readonly #guest: Guest;
@@ -209,23 +210,20 @@ class Output {
   /** A job in the background may still write, so it reads no more than a pipe or a terminal can hold. */
   drain(): void {
     for (let left = BUFFERED_BYTES_MAX, count = 1; left > 0 && count > 0; left -= count)
-      count = this.receive(false);
-    this.receive(true);
+      count = this.receive({ flushesPartialLine: false });
+    this.receive({ flushesPartialLine: true });
   }
 
-  /**
-   * Returns the number of new bytes.
-   *
-   * @param isQuiet whether the rest of the last line is not about to come, as after a prompt
-   */
-  receive(isQuiet: boolean): number {
+  /** Returns the number of new bytes. A partial line, such as a prompt, is flushed when its rest is not coming. */
+  receive({ flushesPartialLine }: { readonly flushesPartialLine: boolean }): number {
     const read = this.#guest.read(this.file);
     const bytes = typeof read === 'number' ? Buffer.alloc(0) : read;
-    const all = Buffer.concat([this.#held, bytes]);
-    const wholeLines = all.lastIndexOf('\n') + 1;
-    const end = isQuiet || all.length - wholeLines > HELD_BYTES_MAX ? all.length : wholeLines;
-    if (end > 0) this.#stream.write(all.subarray(0, end));
-    this.#held = all.subarray(end);
+    const pending = Buffer.concat([this.#held, bytes]);
+    const wholeLines = pending.lastIndexOf('\n') + 1;
+    const end =
+      flushesPartialLine || pending.length - wholeLines > HELD_BYTES_MAX ? pending.length : wholeLines;
+    if (end > 0) this.#stream.write(pending.subarray(0, end));
+    this.#held = pending.subarray(end);
     return bytes.length;
   }
 }

@@ -38,13 +38,13 @@ export interface StoppedNode extends NodePlace {
 
 export class StoppedGuest {
   readonly nodes: readonly StoppedNode[];
-  /** Those before the stop, the oldest first. */
+  /** The packets from before the stop, oldest first. */
   readonly packets: readonly Packet[];
   readonly #parts: GuestParts;
   readonly #startedNs: number;
   readonly #hasAllPackets: boolean;
-  /** By process. A process of Go prints them only once. */
-  readonly #stacks = new Map<number, string | undefined>();
+  /** Cached, because a Go process prints its stacks only once. */
+  readonly #stacksByPid = new Map<number, string | undefined>();
 
   /**
    * Call when the run has ended.
@@ -95,7 +95,7 @@ export class StoppedGuest {
       throw new UsageError(`${id} is down; stop earlier with --break-at to see its stacks`);
     const dumps = pids.flatMap(
       (pid) =>
-        this.#stacks.getOrInsertComputed(pid, () =>
+        this.#stacksByPid.getOrInsertComputed(pid, () =>
           dumpStacks({ ...this.#parts, pid, cgroup: slot.cgroup }),
         ) ?? [],
     );
@@ -116,6 +116,7 @@ export class StoppedGuest {
       throw new UsageError(
         `usage: packets [-n <count>] [-v] [<node> [<node>]], where <node> is one of ${names.join(' ')}`,
       );
+    // Unless two nodes are named, one end is the shell's own node.
     const ends = [...new Set(named.length === 2 ? named : [from, ...named])];
     const found = this.packets.filter(
       (packet) =>

@@ -37,6 +37,7 @@ export class NodeMoments {
   /** The files that were written while writes were reported, and not synced since. */
   readonly #unsynced = new Set<string>();
   #isArmed = false;
+  /** Resolves when the node can be restarted after its latest crash. */
   #death = Promise.resolve();
 
   constructor(
@@ -93,7 +94,7 @@ export class NodeMoments {
   async arm(crash: CrashPoint | undefined): Promise<void> {
     this.#isArmed = crash !== undefined;
     this.#points.arm(crash);
-    this.#updateReports();
+    this.#updateWatchers();
     await this.#death;
   }
 
@@ -102,17 +103,18 @@ export class NodeMoments {
       const report = (moment: string): void =>
         void this.#death.finally(() => died(moment)).catch(() => undefined);
       this.#points.ambushes.lay(ambush, report);
-      this.#updateReports();
+      this.#updateWatchers();
     });
   }
 
   async callOff(ambush: Ambush): Promise<void> {
     this.#points.ambushes.callOff(ambush);
-    this.#updateReports();
+    this.#updateWatchers();
     await this.#death;
   }
 
-  #updateReports(): void {
+  /** Each report costs CPU time, so writes and messages are reported only while a crash waits for them. */
+  #updateWatchers(): void {
     const { isWaiting } = this.#points.ambushes;
     if (!isWaiting) this.#unsynced.clear();
     this.#fileEvents.reportWrites(isWaiting || this.#isArmed);
