@@ -76,7 +76,8 @@ export class DatagramHandle implements DatagramSocket {
   bind(address: string, wanted: unknown): number {
     const host = this.#host;
     if (host.hasEnded) return 0;
-    const port = host.tcp.udp.bind(host.id, Number(wanted), this);
+    // For `socket.bind(callback)`, Node passes the callback as the port.
+    const port = host.tcp.udp.bind(host.id, Number(wanted) || 0, this);
     if (port === undefined) return -EADDRINUSE;
     this.#local = { address, port };
     host.cleanups.add(this.close);

@@ -39,6 +39,12 @@ const SCRIPTS = {
     const shared = (await bind(0, { reuseAddr: true })).address().port;
     log((await bind(shared, { reuseAddr: true })).address().port === shared);
     await once(net.createServer().unref().listen(port, '127.0.0.1'), 'listening');`,
+  'pick a port if bind gets only a callback': `
+    for (const socket of [dgram.createSocket('udp4'), dgram.createSocket('udp4')]) {
+      await new Promise((resolve) => socket.bind(resolve));
+      log(socket.address().port > 0);
+      socket.close();
+    }`,
   'report a datagram that is too long': `
     for (const size of [65507, 65508])
       log(await new Promise((resolve) => server.send(Buffer.alloc(size), port, (error) => resolve(error?.code))));`,
