@@ -18,7 +18,7 @@ import {
   listDeaths,
 } from '../harness/store/fault-record.ts';
 import { compact } from './compact.ts';
-import { type Period, type Scene, findServingNode, periodOf } from './scene.ts';
+import { type Period, type Scene, findServingNode, enclosingPeriod } from './scene.ts';
 import { describeLostBytes } from './words.ts';
 
 // The most items that a text names before it only counts the rest.
@@ -116,10 +116,10 @@ function interrupts(fault: FaultRecord, calls: readonly Call[]): boolean {
  */
 function findRiskPeriod({ period, calls, missed, culprit }: Scene): Period | undefined {
   if (period === undefined) return undefined;
-  if (missed && culprit) return periodOf([missed.invoke.time, ...callPeriod(culprit)]);
+  if (missed && culprit) return enclosingPeriod([missed.invoke.time, ...callPeriod(culprit)]);
   const begun = calls.filter(({ invoke }) => invoke.time <= period[1]);
   const times = begun.flatMap((call) => (hasFailed(call) ? callPeriod(call) : call.invoke.time));
-  return periodOf([...period, ...times]);
+  return enclosingPeriod([...period, ...times]);
 }
 
 /** A few short sentences. Empty if the problem has no time. */

@@ -1,7 +1,7 @@
 /** Describes the event after which nearly all reruns fail, for the page, the terminal and `shrink`. */
 import { formatList } from '../harness/base/words.ts';
 import { placeWords } from '../harness/history/code-place.ts';
-import type { Certain, NodeEvent } from '../harness/store/diagnosis.ts';
+import type { DecidingEvent, NodeEvent } from '../harness/store/diagnosis.ts';
 import { cut, seconds } from './words.ts';
 
 const CHANGES_MAX = 4;
@@ -19,7 +19,7 @@ export function describeEvent({ node, what, name = '', from = '' }: NodeEvent): 
   return `${node} ${done[what]}`;
 }
 
-export function describeCertain({ event, futures }: Certain): string {
+export function describeCertain({ event, futures }: DecidingEvent): string {
   const handler = event.code.at(0);
   const when = event.time < 0 ? 'Before the clients began' : `At ${seconds(event.time)}`;
   const place = handler ? ` (${placeWords(handler)})` : '';
@@ -28,12 +28,12 @@ export function describeCertain({ event, futures }: Certain): string {
 }
 
 /** The share of reruns that fail without the event. The sentence follows that of `describeCertain`. */
-export function describeFutures({ futures: { drawn, before } }: Certain): string {
+export function describeFutures({ futures: { drawn, before } }: DecidingEvent): string {
   return `Just before this event, ${before} of ${drawn} ${before === 1 ? 'does' : 'do'}.`;
 }
 
 /** `Its status changed: term 1 → 2.` Empty if the status stayed the same. */
-export function describeStatusChange({ event, states }: Certain): string {
+export function describeStatusChange({ event, states }: DecidingEvent): string {
   const { status = {}, before = {} } = states.find(({ node }) => node === event.node) ?? {};
   const formatValue = (text = ''): string => cut(text || 'nothing', VALUE_MAX);
   const changes = Object.entries(before).map(

@@ -5,7 +5,7 @@
 import { formatList, plural } from '../harness/base/words.ts';
 import { withoutFalseSuccesses } from '../harness/history/external/misreports.ts';
 import { type History, isClient } from '../harness/history/operation.ts';
-import { unhealthyIn, waitsIn } from '../harness/history/recovery.ts';
+import { findUnhealthyEntry, listRecoveryWaits } from '../harness/history/recovery.ts';
 import {
   type Successes,
   countSuccesses,
@@ -64,8 +64,8 @@ function createRecoveryDescriber(
   const faults = listDividingFaults(results.faults);
   const healedNs = faults.reduce((latest, { end = Infinity }) => Math.max(latest, end), 0);
   const failures = countFailuresSince(history, healedNs);
-  const down = unhealthyIn(history)?.value.nodes ?? [];
-  const stuckWait = waitsIn(history).find(({ value }) => value.stuck !== undefined)?.value;
+  const down = findUnhealthyEntry(history)?.value.nodes ?? [];
+  const stuckWait = listRecoveryWaits(history).find(({ value }) => value.stuck !== undefined)?.value;
   const { outages = [], result } = audit ?? {};
   const failingEverywhere =
     outages.find(({ node }) => node === undefined)?.functions ?? stuckWait?.stuck ?? [];

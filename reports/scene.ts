@@ -4,7 +4,13 @@
  */
 import type { Problem } from '../harness/history/checker.ts';
 import { type Exchange, findExchanges, findResponder } from '../harness/history/external/exchange.ts';
-import { callMark, momentsIn, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
+import {
+  callMark,
+  listFigureMoments,
+  processLanes,
+  type Figure,
+  type Moment,
+} from '../harness/history/figure.ts';
 import { callsAt, pairCalls, type Call } from '../harness/history/operation.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import { canonical, type Json } from '../harness/base/json.ts';
@@ -51,10 +57,10 @@ export function buildScene(problem: Problem, run: Run): Scene {
   const figures =
     problem.figures ??
     drawDefaultFigure([...listContext(problem, calls, culprit, run), ...calls], culprit, labels);
-  const moments = [...window, ...figures.slice(0, 1).flatMap(momentsIn)];
+  const moments = [...window, ...figures.slice(0, 1).flatMap(listFigureMoments)];
   // A figure may extend past the wrong answer, but later events cannot have caused that answer.
   const end = Math.max(culprit?.completion?.time ?? window.at(1) ?? Infinity, ...window);
-  const times = moments.map((moment) => Math.min(end, timeOf(moment, run)));
+  const times = moments.map((moment) => Math.min(end, toTestTime(moment, run)));
   const keys = new Set(calls.flatMap(({ invoke }) => listKeys(invoke)).map(canonical));
   const missed = problem.missed === undefined ? undefined : callsAt([problem.missed], run.history).at(0);
   const responders = mapResponders(missed === undefined ? calls : [...calls, missed], run);
@@ -70,7 +76,7 @@ export function buildScene(problem: Problem, run: Run): Scene {
     labels,
     key: problem.key ?? (keys.size === 1 ? listKeys(calls[0].invoke).at(0) : undefined),
     nodes: problem.nodes ?? [...new Set(servingNodes)],
-    period: periodOf(times) ?? periodOf(listCallTimes(calls)),
+    period: enclosingPeriod(times) ?? enclosingPeriod(listCallTimes(calls)),
     lasted: culprit === undefined ? findLastingState(figures.at(0), window.at(1)) : undefined,
     figures: problem.statements === undefined ? figures : [...figures, problem.statements],
     remark: problem.remark,
@@ -91,7 +97,7 @@ function listContext(problem: Problem, calls: readonly Call[], culprit: Call | u
 function findLastingState(figure: Figure | undefined, windowEnd: Moment | undefined): Period | undefined {
   const marks = figure?.shape === 'lanes' ? figure.lanes.flatMap((lane) => lane.marks) : [];
   const ends = marks.flatMap(({ look, from, to }) => (look === 'wrong' ? [from, to] : []));
-  const period = periodOf(ends.filter((end) => typeof end === 'number'));
+  const period = enclosingPeriod(ends.filter((end) => typeof end === 'number'));
   return period !== undefined && period[0] === windowEnd && period[1] > period[0] ? period : undefined;
 }
 
@@ -125,7 +131,7 @@ export function labelCall(call: Call, labels: Problem['labels']): string {
   return labels?.[call.invoke.index] ?? callWords(call);
 }
 
-export function timeOf(moment: Moment, { plan, results }: Pick<Run, 'plan' | 'results'>): number {
+export function toTestTime(moment: Moment, { plan, results }: Pick<Run, 'plan' | 'results'>): number {
   if (typeof moment === 'number') return moment;
   return (moment.logged - (results.startedMs ?? Date.parse(plan.started))) * NANOS_PER_MS;
 }
@@ -134,7 +140,7 @@ export function listCallTimes(calls: readonly Call[]): number[] {
   return calls.flatMap(({ invoke, completion }) => [invoke.time, completion?.time ?? invoke.time]);
 }
 
-export function periodOf(times: readonly number[]): Period | undefined {
+export function enclosingPeriod(times: readonly number[]): Period | undefined {
   if (times.length === 0) return undefined;
   // No Math.min(...times): a problem may name more operations than a function call can have arguments.
   return [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];

@@ -25,7 +25,7 @@ export interface Vocabulary {
 }
 
 /** Adds `examined` to the verdict, and makes the verdict `unknown` if that evidence is too weak. */
-export function examinedBy(
+export function withExamined(
   vocabulary: Vocabulary,
   history: History,
   judged: number,

@@ -21,7 +21,7 @@ import { endOfLease, listHolds, LOCK_FUNCTIONS, type Hold } from '../locks/holds
 import { holderLane } from '../locks/lock-figures.ts';
 import { lastTimeOf, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, type Vocabulary } from '../common/vocabulary.ts';
 
 const VOCABULARY: Vocabulary = {
   what: 'observations of a leader',
@@ -171,7 +171,7 @@ function check(history: History): Verdict {
   const problems = elections.flatMap(problemsOf);
   const checked = `${observations.length} observations of the leader`;
   const verdict = judgeSketches(problems, checked, 'none saw an outdated leader');
-  return examinedBy(VOCABULARY, history, withLeader.length, {
+  return withExamined(VOCABULARY, history, withLeader.length, {
     ...verdict,
     details: { observations: observations.length, problems: problems.length },
   });

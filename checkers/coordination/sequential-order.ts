@@ -14,7 +14,7 @@ import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 import { askedName } from './session-facts.ts';
 
 const VOCABULARY: Vocabulary = {
@@ -159,7 +159,7 @@ function check(history: History): Verdict {
   ]);
   const verdict = judgeSketches(problems, `${count} sequential nodes`, 'numbered in order and listed');
   const details = { nodes: count, problems: problems.length };
-  return examinedBy(VOCABULARY, history, count, { ...verdict, details });
+  return withExamined(VOCABULARY, history, count, { ...verdict, details });
 }
 
 /** Fails if sequential znodes are numbered out of order, or if `children` omits one. `unknown` if none was created. */

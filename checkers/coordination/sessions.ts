@@ -34,7 +34,7 @@ import {
 } from './session-facts.ts';
 import { lastTimeOf, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, type Vocabulary } from '../common/vocabulary.ts';
 
 const VOCABULARY: Vocabulary = {
   what: 'lists of registered nodes',
@@ -303,7 +303,7 @@ function check(history: History, goneWithinMs: number): Verdict {
   const details = { sessions: allSessions.length, over, registered, lists, problems: problems.length };
   const checked = `${allSessions.length} sessions (${over} known to have ended), ${registered} nodes, ${lists} lists`;
   const verdict = judgeSketches(problems, checked, 'ephemeral nodes lived as long as their sessions');
-  return examinedBy(VOCABULARY, history, judged, { ...verdict, details });
+  return withExamined(VOCABULARY, history, judged, { ...verdict, details });
 }
 
 /**

@@ -28,7 +28,7 @@ import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, hasUnknownOutcome, nameOf, trackGreatest } from '../common/calls.ts';
 import { firstAndLast, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
 const VOCABULARY: Vocabulary = {
   what: 'watch notifications',
@@ -290,7 +290,7 @@ function check(history: History, bounds: WatchBounds): Verdict {
   const details = { told: notified, gaveUp: abandoned, problems: problems.length };
   const checked = `${notified} watches were notified of a change`;
   const verdict = judgeSketches(problems, checked, 'each reported the first change after its read');
-  return examinedBy(VOCABULARY, history, notified, { ...verdict, details });
+  return withExamined(VOCABULARY, history, notified, { ...verdict, details });
 }
 
 /**

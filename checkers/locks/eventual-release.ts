@@ -22,7 +22,7 @@ import { plural, spanWords } from '../../harness/base/words.ts';
 import { byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { ASKS, asksForLock, isGrant, LOCK_FUNCTIONS } from './holds.ts';
 import { firstAndLast } from '../common/sketch.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, type Vocabulary } from '../common/vocabulary.ts';
 import { overWords } from '../common/blame.ts';
 
 const VOCABULARY: Vocabulary = {
@@ -141,7 +141,7 @@ function check(history: History, withinMs: number): Verdict {
   const details = { locks: locks.length, longestMs: longestNs / NANOS_PER_MS };
   const valid = problems.length === 0;
   if (!valid || neverGranted === 0)
-    return examinedBy(VOCABULARY, history, locks.length, { valid, summary, problems, details });
+    return withExamined(VOCABULARY, history, locks.length, { valid, summary, problems, details });
   const explanation = `${neverGranted} locks were not granted, but clients did not try long enough for a verdict.`;
   return { valid: 'unknown', summary, problems: [{ title: 'Not tried long enough', explanation }], details };
 }

@@ -23,7 +23,7 @@ import { ASKS, asksForLock, isShared, LOCK_FUNCTIONS } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { drawFirstProblems, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
 const VOCABULARY: Vocabulary = {
   what: 'lock grants with a fencing token',
@@ -151,7 +151,7 @@ function check(history: History): Verdict {
     wrong === 0
       ? 'tokens increase, and the resource enforces them'
       : `${badTokens.length} tokens out of order, ${badWrites.length} accepted writes with a stale token`;
-  return examinedBy(VOCABULARY, history, grants, {
+  return withExamined(VOCABULARY, history, grants, {
     valid: wrong === 0,
     summary: `${grants} grants with a token, ${effects} effects: ${outcome}.`,
     problems: drawFirstProblems([

@@ -32,7 +32,7 @@ import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { plural } from '../../harness/base/words.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, type Vocabulary } from '../common/vocabulary.ts';
 
 const VOCABULARY: Vocabulary = {
   what: 'updates',
@@ -192,7 +192,7 @@ function check(history: History): Verdict {
   ]);
   const verdict = judgeSketches(problems, `${effects} updates took effect`, 'no update was lost');
   const details = { effects, lost: problems.length };
-  return examinedBy(VOCABULARY, history, effects, { ...verdict, details });
+  return withExamined(VOCABULARY, history, effects, { ...verdict, details });
 }
 
 /** Fails if an accepted update was overwritten by a client that had not seen it. `unknown` if there was no update. */

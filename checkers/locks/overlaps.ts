@@ -21,7 +21,7 @@ import {
   type Overlap,
 } from './holds.ts';
 import { holderLane, mergeLanes, writeMark } from './lock-figures.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, type Vocabulary } from '../common/vocabulary.ts';
 import { explainFirst } from '../common/findings.ts';
 import { lastTimeOf } from '../common/sketch.ts';
 
@@ -157,7 +157,7 @@ export function overlapVerdict(what: string, history: History, { grants, overlap
     excusing: RELEASES,
     others: LOCK_FUNCTIONS,
   };
-  return examinedBy(words, history, grants, {
+  return withExamined(words, history, grants, {
     valid,
     summary: `${grants} ${what}s granted or renewed: ${outcome}.`,
     problems: explainFirst(overlaps, (overlap) => overlapProblem(what, overlap, context)),

@@ -16,7 +16,7 @@ import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { endOfLease, LOCK_FUNCTIONS } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { drawFirstProblems, type Sketch } from '../common/sketch.ts';
-import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
 const VOCABULARY: Vocabulary = {
   what: 'pairs of reads under a read lock',
@@ -96,7 +96,7 @@ function check(history: History): Verdict {
     problems.length === 0
       ? 'no client wrote while a read lock was held'
       : `a client wrote during ${problems.length}`;
-  return examinedBy(VOCABULARY, history, examinations, {
+  return withExamined(VOCABULARY, history, examinations, {
     valid: problems.length === 0,
     summary: `${examinations} pairs of reads under a read lock: ${outcome}.`,
     problems: drawFirstProblems(problems),

@@ -23,7 +23,7 @@ import { callWords, show, subjectOf } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { firstAndLast, sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, type Vocabulary } from '../common/vocabulary.ts';
 import { entriesOf } from '../common/calls.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { listLogged } from '../common/logs.ts';
@@ -231,6 +231,6 @@ export const consensus: Checker & Named<'consensus'> = {
     const problems = decided.flatMap((instance) => findProblems(instance, startedMs));
     const checked = `${decided.length} of ${instances.size} instances decided`;
     const verdict = judgeSketches(problems, checked, 'each decided one proposed value and kept it');
-    return examinedBy(VOCABULARY, history, decided.length, verdict);
+    return withExamined(VOCABULARY, history, decided.length, verdict);
   },
 };

@@ -16,7 +16,7 @@ import {
   type ProgressPhase,
   type ProgressStart,
 } from '../../harness/history/progress.ts';
-import { findAudit, waitsIn } from '../../harness/history/recovery.ts';
+import { findAudit, listRecoveryWaits } from '../../harness/history/recovery.ts';
 import type { Figure, Lane, Mark } from '../../harness/history/figure.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
@@ -145,7 +145,7 @@ function judge(phase: ProgressPhase): Verdict {
 /** The phase uses only a new key. So a pass also needs the recovery audit to have found the old keys working. */
 function requireOldKeys(verdict: Verdict, history: History): Verdict {
   const hasOutage =
-    waitsIn(history).some(({ value }) => value.stuck !== undefined) ||
+    listRecoveryWaits(history).some(({ value }) => value.stuck !== undefined) ||
     (findAudit(history)?.value.outages.length ?? 0) > 0;
   if (verdict.valid !== true || !hasOutage) return verdict;
   return unknown(

@@ -26,7 +26,7 @@ import {
 } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { blame, earlierWords, labelledCalls, labelRead } from '../common/blame.ts';
-import { examinedBy, withUnreadable, type Vocabulary } from '../common/vocabulary.ts';
+import { withExamined, withUnreadable, type Vocabulary } from '../common/vocabulary.ts';
 
 /** Only nil counts as an unreadable result. Any other wrong type throws a UsageError. */
 const RESULTS = { read: (result: Json) => result !== null, append: (result: Json) => result !== null };
@@ -87,7 +87,7 @@ export const recordIntegrity: Checker = {
     const wrong = byKey(calls).flatMap(findUnexpectedLines);
     const findings = [finding('corrupt or unexpected', wrong, (line) => explainCorrupt(line, calls))];
     const verdict = verdictOn(`The records in ${plural(reads, 'read')}`, findings, { reads });
-    return examinedBy(VOCABULARY, history, reads, verdict);
+    return withExamined(VOCABULARY, history, reads, verdict);
   },
 };
 

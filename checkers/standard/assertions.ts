@@ -4,8 +4,8 @@ import { formatDuration, NANOS_PER_MS } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import {
   ASSERTIONS,
-  assertionsIn,
-  brokenIn,
+  listAssertions,
+  listBrokenInvariants,
   brokenInClient,
   brokenTitle,
   UNREADABLE,
@@ -112,17 +112,19 @@ export const assertions: Checker = {
   prefixClosed: true,
   applies: (history, logs = {}, watched = []) =>
     watched.length > 0 ||
-    assertionsIn(logs, 'always').length > 0 ||
-    brokenIn(history).length > 0 ||
+    listAssertions(logs, 'always').length > 0 ||
+    listBrokenInvariants(history).length > 0 ||
     findClientFailures(history).length > 0 ||
     findUnreadable(logs).length > 0,
   check(history, { logs, startedMs, watched = [] }) {
-    const logged = assertionsIn(logs, 'always');
+    const logged = listAssertions(logs, 'always');
     const failed = logged
       .filter(({ entry }) => !entry.held)
       .sort((a, b) => timeOf(a.entry) - timeOf(b.entry));
     // The log tells more about a failed `always`, but it can be lost.
-    const recorded = brokenIn(history).filter(({ value }) => !failed.some(({ node }) => node === value.node));
+    const recorded = listBrokenInvariants(history).filter(
+      ({ value }) => !failed.some(({ node }) => node === value.node),
+    );
     const { unconfirmed = [], confirmed = [] } = Object.groupBy(recorded, ({ value }) =>
       value.unconfirmed === true ? 'unconfirmed' : 'confirmed',
     );

@@ -4,14 +4,14 @@
  */
 import { formatCount } from '../../harness/base/words.ts';
 import type { CheckContext, LogEntry, Validity } from '../../harness/history/checker.ts';
-import { type Answers, USUAL_ERRORS, findAllowedShare } from '../../harness/history/errors.ts';
+import { type Answers, DEFAULT_ALLOWED_ERRORS, findAllowedShare } from '../../harness/history/errors.ts';
 import { isClientBug, isError, isRefusal, isServerError, isTimeout } from '../../harness/history/errors.ts';
 import { isApplicationRun } from '../../harness/history/external/background.ts';
 import { explainByCrashes } from '../../harness/history/external/crashes.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 import { pairCalls, type History, type Operation } from '../../harness/history/operation.ts';
-import { waitsIn } from '../../harness/history/recovery.ts';
+import { listRecoveryWaits } from '../../harness/history/recovery.ts';
 import { BURST_NS, type Burst, type EndedCall, findLargestBurst } from './bursts.ts';
 import { commonestError, errorWords, groupByKind, kindOf } from './error-kinds.ts';
 import type { Finding } from './outages.ts';
@@ -61,7 +61,7 @@ function calmParts(history: History): History[] {
 function groupCalmCalls(history: History, { isExternal }: CheckContext): Map<string, EndedCall[]> {
   const everSucceeded = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
   // The errors of an instance that did not recover are a finding of the check `recovery`.
-  const { healed = 0, lags = [] } = waitsIn(history).at(-1)?.value ?? {};
+  const { healed = 0, lags = [] } = listRecoveryWaits(history).at(-1)?.value ?? {};
   const isUnrecovered = ({ f, time }: Operation): boolean =>
     time >= healed && lags.some((lag) => lag.f === f);
   const isFromCrash = explainByCrashes(history);
@@ -146,7 +146,7 @@ function judgeShare(calls: CalmCalls, { allowedErrors, isExternal }: CheckContex
     const isAboveShare = errors.length > (allowedShare ?? defaultShare) * outcomes.length;
     return isAboveShare && (allowsNone || errors.length >= ERRORS_MIN);
   };
-  const { own: strictShare, doubtful: lenientShare } = USUAL_ERRORS;
+  const { own: strictShare, doubtful: lenientShare } = DEFAULT_ALLOWED_ERRORS;
   if (isExternal === true && areTooMany(systemErrors, strictShare)) return false;
 
   const isOneBriefOutage = spanOf(failures) < BURST_NS;

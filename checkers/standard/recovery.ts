@@ -11,7 +11,13 @@ import type { Lane } from '../../harness/history/figure.ts';
 import type { Call, History, Operation } from '../../harness/history/operation.ts';
 import { isClient, pairCalls } from '../../harness/history/operation.ts';
 import type { AuditResult, Lag, Marked, Unhealthy, Wait } from '../../harness/history/recovery.ts';
-import { RECOVERY, findAudit, isExitOf, unhealthyIn, waitsIn } from '../../harness/history/recovery.ts';
+import {
+  RECOVERY,
+  findAudit,
+  isExitOf,
+  findUnhealthyEntry,
+  listRecoveryWaits,
+} from '../../harness/history/recovery.ts';
 import {
   describeErrorMessage,
   isError,
@@ -38,7 +44,7 @@ function listUnsuccessfulCalls({ time, value: { healed } }: Marked<Wait>, histor
 
 /** The mark of a cluster that is not healthy, unless an uncaught error has ended the node. That is another finding. */
 function findUnhealthy(history: History): Marked<Unhealthy> | undefined {
-  const unhealthy = unhealthyIn(history);
+  const unhealthy = findUnhealthyEntry(history);
   if (unhealthy === undefined) return undefined;
   const isExplained = backgroundEntries(history, UNCAUGHT).some(({ node }) =>
     isExitOf(unhealthy.value, node),
@@ -209,9 +215,10 @@ export const recovery: Checker = {
   name: RECOVERY,
   prefixClosed: true,
   applies: (history) =>
-    waitsIn(history).length > 0 || (findUnhealthy(history) ?? findCompletedAudit(history)) !== undefined,
+    listRecoveryWaits(history).length > 0 ||
+    (findUnhealthy(history) ?? findCompletedAudit(history)) !== undefined,
   check(history, { isExternal }): Verdict {
-    const waits = waitsIn(history);
+    const waits = listRecoveryWaits(history);
     const unhealthy = findUnhealthy(history);
     const audit = findCompletedAudit(history);
     const findings = unhealthy === undefined ? [] : [explainUnhealthy(unhealthy)];

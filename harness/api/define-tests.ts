@@ -4,7 +4,7 @@ import { UsageError } from '../base/errors.ts';
 import { CHECK_LIMIT_MS } from '../run/checks/check-run.ts';
 import { defaultRecoveryMs } from '../run/drive/closing/plan.ts';
 import { findSearchBudget } from '../suite/config.ts';
-import { type Entry, entriesOf } from '../suite/entries.ts';
+import { type Entry, expandEntries } from '../suite/entries.ts';
 import { timerMs } from '../base/time.ts';
 import { parseOptions } from '../plan/options.ts';
 import { duration } from '../plan/values.ts';
@@ -55,7 +55,7 @@ export function defineTests(globals: object, target: string | URL, options: Veri
       await Promise.allSettled(startedTests);
       await simulators.close();
     }, OVERHEAD_MS);
-    for (const entry of entriesOf(test)) {
+    for (const entry of expandEntries(test)) {
       // An invalid option fails its own test, when the run is planned, and not the whole file.
       const timeoutMs = attempt(() => estimateTimeout(entry)) ?? OVERHEAD_MS;
       it(

@@ -10,7 +10,7 @@ import type { JsonObject } from '../base/json.ts';
 import { reservePort, type ReservedPort } from '../cluster/ports.ts';
 import { startNode, type EmbeddedNode } from '../node/embedded.ts';
 import type { NodeId, NodeProgram } from '../node/program.ts';
-import { programIn } from '../node/start.ts';
+import { requireExportedProgram } from '../node/start.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { loadTarget, assertNodeProgram } from '../run/target/load-target.ts';
 import { resolveTargetModule } from '../run/target/reference.ts';
@@ -79,6 +79,6 @@ async function loadTargetProgram(
   const target = await loadTarget(resolveTargetModule(name, targets));
   assertNodeProgram(target, 'startCluster');
   const { nodeModule, nodes, options, upOptions } = target;
-  const program = programIn(await importUserModule(nodeModule), nodeModule);
+  const program = requireExportedProgram(await importUserModule(nodeModule), nodeModule);
   return { program, nodes, options: { ...options, ...upOptions } };
 }

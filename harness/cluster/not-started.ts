@@ -47,13 +47,13 @@ export interface FailedStart {
 
 /** Returns a UsageError if the program itself is wrong. */
 export function createStartError({ node, seen, log, isFirst }: FailedStart): HarnessError | UsageError {
-  const mistake = isFirst ? mistakeInLog(node, log) : undefined;
+  const mistake = isFirst ? findMistakeInLog(node, log) : undefined;
   if (mistake !== undefined) return mistake;
   const shown = log === '' ? 'Its log is empty.' : `Its last log lines:\n${lastLines(log, LINES_SHOWN)}`;
   return new HarnessError(`${node} did not start: ${seen}. ${shown}`);
 }
 
-export function mistakeInLog(node: NodeId, log: string): UsageError | undefined {
+export function findMistakeInLog(node: NodeId, log: string): UsageError | undefined {
   const messages = lastLines(log, LINES_SHOWN).split('\n').map(readCrashMessage);
   const last = messages.findLast((line) => line !== undefined);
   return last === undefined ? undefined : new UsageError(`${node} did not start: ${last}`);

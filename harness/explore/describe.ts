@@ -10,7 +10,7 @@
 import { isJsonObject, type Json } from '../base/json.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import { plural } from '../base/words.ts';
-import { varietyOf } from '../history/variety.ts';
+import { listRunVariations } from '../history/variety.ts';
 import type { ScheduledFault } from '../run/script/schedule.ts';
 import type { ScheduledOperation } from '../run/operations.ts';
 import { describeTrigger } from '../run/script/triggers.ts';
@@ -47,7 +47,9 @@ export function describeScenario(scenario: Scenario): string {
   return [
     formatHeading(scenario),
     ...(operations === undefined ? [formatRow('', 'clients', describeGeneratedLoad(scenario))] : []),
-    ...varietyOf(scenario).map(({ subject, words }) => formatRow('', ACTOR_BY_SUBJECT[subject], words)),
+    ...listRunVariations(scenario).map(({ subject, words }) =>
+      formatRow('', ACTOR_BY_SUBJECT[subject], words),
+    ),
     ...limitRows(actions.map(({ atMs, actor, text }) => formatRow(formatTime(atMs), actor, text))),
     ...(scenario.final ? [formatRow('then', 'clients', "the workload's final operations")] : []),
   ].join('\n');

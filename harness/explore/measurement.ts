@@ -8,7 +8,7 @@
  */
 import { parseSettings } from '../simulator/options.ts';
 import type { FaultPlan } from '../cluster/fault.ts';
-import { availabilityOf, type ClientAvailability, type Phases } from '../history/availability.ts';
+import { measureAvailability, type ClientAvailability, type Phases } from '../history/availability.ts';
 import { isClient, type History } from '../history/operation.ts';
 import { type FaultSpan, listRequestedFaults } from '../history/faults.ts';
 import type { NodeId } from '../node/program.ts';
@@ -80,7 +80,7 @@ export function measure({ scenario, history, faults, claims }: FinishedRun): Mea
   const family = scenario.faults.at(0)?.plan.family;
   const record = faults.find((fault) => fault.family === family);
   const span = listRequestedFaults(history).find((fault) => fault.family === family);
-  const clients = availabilityOf(history, concurrency, findActualPhases(span)).map((client) => {
+  const clients = measureAvailability(history, concurrency, findActualPhases(span)).map((client) => {
     const homeNode = nodes[client.thread % nodes.length];
     const side = findSide(homeNode, record);
     return side === undefined ? client : { ...client, side };

@@ -5,7 +5,7 @@
  * A few unknown runs are normal. But they must not hide something: if every run with a certain workload or fault type
  * is unknown, that workload or fault type was never tested, however many other runs passed.
  */
-import { tellsOfNoMemory } from '../base/threads/memory.ts';
+import { isOutOfMemoryReason } from '../base/threads/memory.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
 import type { Scenario } from '../repro/run/scenario.ts';
 
@@ -54,7 +54,7 @@ const REPEATED_WORD = /(\S+)(, \1)+/g;
 
 export function hasEnoughVerdicts(runs: number, summary: UnknownRunSummary): boolean {
   // The history that exhausts a checker's memory is often the history with the violation.
-  if (summary.reasons.some(({ reason }) => tellsOfNoMemory(reason))) return false;
+  if (summary.reasons.some(({ reason }) => isOutOfMemoryReason(reason))) return false;
   if (summary.clientBug !== undefined || summary.untested.length > 0) return false;
   return runs > 0 && summary.runs <= UNKNOWN_SHARE_MAX * runs;
 }

@@ -12,7 +12,7 @@ import { sleep } from '../base/time.ts';
 import type { DiskTrouble, Parts } from '../cluster/cluster.ts';
 import type { Interception } from '../cluster/file-calls.ts';
 import type { DiskFaults } from '../platform/disk-faults.ts';
-import { LOOP_MIB_MIN, LoopDisk, whyUnmade } from '../platform/process/loop-disk.ts';
+import { LOOP_MIB_MIN, LoopDisk, explainLoopDiskFailure } from '../platform/process/loop-disk.ts';
 import type { RunMarks } from '../platform/process/marks.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Site } from './deployment.ts';
@@ -67,7 +67,7 @@ export class Power {
       this.#poweredDisks.set(node, { disk, serially: oneAtATime() });
       return disk.data;
     } catch (error) {
-      const message = `the power fault cannot be injected, because ${whyUnmade(error)}`;
+      const message = `the power fault cannot be injected, because ${explainLoopDiskFailure(error)}`;
       throw new UsageError(message, { cause: error });
     }
   }

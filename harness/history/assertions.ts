@@ -61,7 +61,7 @@ export function isDeclaration(entry: LogEntry): entry is Declaration {
 /** The event of a record of an SDK that could not be read. Its `message` has the text. */
 export const UNREADABLE = 'unknown-sdk-line';
 
-export function assertionsIn(
+export function listAssertions(
   logs: CheckContext['logs'],
   event: 'always' | 'sometimes',
 ): { readonly node: string; readonly entry: AssertionEntry }[] {
@@ -73,7 +73,7 @@ export function assertionsIn(
 }
 
 /** The broken invariants that the harness saw during the run. */
-export function brokenIn(history: History): Marked<Broken>[] {
+export function listBrokenInvariants(history: History): Marked<Broken>[] {
   return history.filter((entry): entry is Marked<Broken> => isMark(entry, ASSERTIONS, 'broken'));
 }
 

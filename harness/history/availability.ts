@@ -39,7 +39,7 @@ export interface ClientAvailability {
 }
 
 /** Availability for each client thread. Leaves out a thread that had no call before the fault, or none during it. */
-export function availabilityOf(
+export function measureAvailability(
   history: History,
   concurrency: number,
   { quiet, fault, end }: Phases,

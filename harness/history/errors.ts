@@ -18,7 +18,7 @@ export type Ending = Pick<Operation, 'process' | 'type' | 'f' | 'error'>;
  * the share for errors that the network may have caused. That includes every error of a node program, because the
  * simulator drops some messages even without a fault.
  */
-export const USUAL_ERRORS = { own: 0.1, doubtful: 0.5 };
+export const DEFAULT_ALLOWED_ERRORS = { own: 0.1, doubtful: 0.5 };
 
 /** HTTP statuses from 400 to 499, except those that ask for a login or report a timeout. */
 const REFUSING_STATUS = /^status 4(?!0[178])\d\d\b/;

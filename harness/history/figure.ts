@@ -113,7 +113,7 @@ export function processLanes(calls: readonly Call[], markOf: (call: Call) => Mar
   }));
 }
 
-export function momentsIn(figure: Figure): Moment[] {
+export function listFigureMoments(figure: Figure): Moment[] {
   switch (figure.shape) {
     case 'lanes':
       return figure.lanes

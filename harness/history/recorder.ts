@@ -176,7 +176,7 @@ const ADVICE: Readonly<Record<string, string | undefined>> = {
 };
 
 /** Whether the harness failed on a full disk. Problems keep only messages, in which Node and `explain` put the code. */
-export const tellsOfFullDisk = (message: string): boolean => message.includes('ENOSPC');
+export const mentionsFullDisk = (message: string): boolean => message.includes('ENOSPC');
 
 function explain(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

@@ -121,11 +121,11 @@ export const isExitOf = ({ why }: Unhealthy, node = ''): boolean => why.startsWi
 /** A nemesis entry whose value has a known type. */
 export type Marked<Value> = Operation & { readonly value: Value };
 
-export function waitsIn(history: History): Marked<Wait>[] {
+export function listRecoveryWaits(history: History): Marked<Wait>[] {
   return history.filter((entry): entry is Marked<Wait> => isMark(entry, RECOVERY, 'healed'));
 }
 
-export function unhealthyIn(history: History): Marked<Unhealthy> | undefined {
+export function findUnhealthyEntry(history: History): Marked<Unhealthy> | undefined {
   return history.find((entry): entry is Marked<Unhealthy> => isMark(entry, UNHEALTHY, 'why'));
 }
 

@@ -18,7 +18,7 @@ export interface Variation {
   readonly words: string;
 }
 
-export function varietyOf({
+export function listRunVariations({
   habits,
   options = {},
   rarePaths = 0,

@@ -6,10 +6,10 @@ import type { JsonObject } from '../base/json.ts';
 import type { NodeClock, NodeId, NodeLog } from './program.ts';
 
 export function createLog(node: NodeId, clock: NodeClock, write: (line: string) => void): NodeLog {
-  return createEntryLog(node, clock, (entry) => write(lineOf(entry)));
+  return createEntryLog(node, clock, (entry) => write(formatLogLine(entry)));
 }
 
-export function lineOf(entry: JsonObject): string {
+export function formatLogLine(entry: JsonObject): string {
   return `${JSON.stringify(entry)}\n`;
 }
 

@@ -8,7 +8,7 @@ import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
 const ENVELOPES = ['body', 'request', 'answer', 'payload', 'message'];
 
 /** `vote`, `store.get`, or for a message without a named type its first fields: `answer.found+value`. */
-export function typeOf(message: Json): string {
+export function readMessageType(message: Json): string {
   if (!isJsonObject(message)) return 'message';
   const named = readTypeField(message);
   if (named !== undefined) return named;
@@ -16,7 +16,7 @@ export function typeOf(message: Json): string {
     const inner = message[envelope];
     if (!isJsonObject(inner)) continue;
     const { service } = message;
-    return `${typeof service === 'string' ? service : envelope}.${typeOf(inner)}`;
+    return `${typeof service === 'string' ? service : envelope}.${readMessageType(inner)}`;
   }
   return Object.keys(message).slice(0, 2).join('+') || 'empty';
 }

@@ -8,7 +8,7 @@
 import { attempt } from '../base/attempt.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import type { Ambush, MomentClass } from './fault-state.ts';
-import { typeOf } from './message-type.ts';
+import { readMessageType } from './message-type.ts';
 import type { NodeContext, NodeDisk, NodeStatus, RunningNode } from './program.ts';
 
 export interface MomentsOptions {
@@ -69,7 +69,7 @@ export class Moments {
           // A real process runs a little longer after `die`, and must not finish its broadcast meanwhile.
           if (this.#hasDied) return;
           network.send(to, message, bytes);
-          if (this.#active !== undefined) this.pass('send', `sent ${typeOf(message)}`);
+          if (this.#active !== undefined) this.pass('send', `sent ${readMessageType(message)}`);
         },
         receive: (handler) => network.receive(handler),
       },

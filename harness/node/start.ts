@@ -7,7 +7,10 @@ import type { NodeContext, NodeProgram, RunningNode } from './program.ts';
 const FORM = "a node program is a module with 'export const node: NodeProgram = { start(context) { … } }'";
 const REMEDY = "return { status: () => ({ role: 'leader' }) } from start() once the node is ready";
 
-export function programIn(exports: Readonly<Record<string, unknown>>, module: string): NodeProgram {
+export function requireExportedProgram(
+  exports: Readonly<Record<string, unknown>>,
+  module: string,
+): NodeProgram {
   const program = exports['node'];
   if (isProgram(program)) return program;
   const what = program === undefined ? "exports no 'node'" : "exports a 'node' without start()";

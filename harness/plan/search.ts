@@ -172,7 +172,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
  * The checker for whose failure a search of a broken variant waits. Undefined if no searched workload has it, and on
  * real clusters, where each run ends at its first violation and shrinking needs the rest of the budget.
  */
-export function awaitedChecker({ testbed, workloads, values, runtime }: Plan): string | undefined {
+export function findAwaitedChecker({ testbed, workloads, values, runtime }: Plan): string | undefined {
   if (runtime.simulates !== true) return undefined;
   const { caughtBy } = testbed.target.variants?.[values.variant ?? ''] ?? {};
   const checkers = workloads.flatMap((workload) => listCheckers(testbed, workload));

@@ -20,7 +20,7 @@ export class Checksum {
   }
 }
 
-export function checksumOf(text: string): number {
+export function computeChecksum(text: string): number {
   const checksum = new Checksum();
   for (let index = 0; index < text.length; index++) checksum.fold(text.charCodeAt(index));
   return checksum.value;

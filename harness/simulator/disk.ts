@@ -21,7 +21,7 @@ import {
   type Edit,
   type Damage,
 } from '../cluster/damage.ts';
-import { subjectOf, type Subject } from './event-queue.ts';
+import { createSubject, type Subject } from './event-queue.ts';
 import type { MomentRandom } from './moment-random.ts';
 import type { SimEntry } from './observer.ts';
 import { drawMs, type Distribution, type SimSettings } from './options.ts';
@@ -80,7 +80,7 @@ class SimFile {
     this.#faults = faults;
     this.#world = world;
     this.#settings = settings;
-    this.#subject = subjectOf(`${node} ${name}`);
+    this.#subject = createSubject(`${node} ${name}`);
     this.#random = world.place(`disk/${node}/${name}`);
   }
 

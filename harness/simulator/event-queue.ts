@@ -3,7 +3,7 @@
  * simultaneous events comes from the seed. Events know their place in the heap, so that cancelled timers can be removed
  * at once.
  */
-import { checksumOf } from './checksum.ts';
+import { computeChecksum } from './checksum.ts';
 
 /** The node, link or file that an event concerns. All events of a subject share one object. */
 export interface Subject {
@@ -12,8 +12,8 @@ export interface Subject {
   readonly bits: number;
 }
 
-export function subjectOf(name: string): Subject {
-  return { name, bits: checksumOf(name) };
+export function createSubject(name: string): Subject {
+  return { name, bits: computeChecksum(name) };
 }
 
 export interface SimEvent {

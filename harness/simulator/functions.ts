@@ -3,7 +3,7 @@
  * outcome arrives after a virtual time that depends only on its steps, and the node goes on meanwhile.
  */
 import { usedCpuMs } from '../node/clock.ts';
-import { copyOf, FunctionRunner } from '../node/functions/function-runner.ts';
+import { copyFunctionData, FunctionRunner } from '../node/functions/function-runner.ts';
 import type { FunctionOutcome, NodeFunction, NodeFunctions } from '../node/program.ts';
 import { runUnwatched } from './guard/blame.ts';
 import { runOnHost } from './guard/host.ts';
@@ -23,7 +23,7 @@ export function simulatedFunctions(
   let previousCall: Promise<unknown> = Promise.resolve();
   return {
     run(name, given, deadlineMs) {
-      const input = copyOf(given);
+      const input = copyFunctionData(given);
       const call = (settle: (outcome: FunctionOutcome) => void): void => {
         const runWithin = (ms: number): FunctionOutcome => runner.run({ name, input, deadlineMs: ms });
         const run = (): FunctionOutcome => supervisor?.call(deadlineMs, runWithin) ?? runWithin(deadlineMs);

@@ -8,7 +8,7 @@ import { ENTRY_POINTS, isSplitbrainFile } from '../base/loading/entry-points.ts'
 import { type Exports, importUserModule, isUserFile, whyNotLoaded } from '../base/loading/loader.ts';
 import { readParam } from '../base/loading/parameters.ts';
 import type { NodeLog, NodeProgram } from '../node/program.ts';
-import { programIn } from '../node/start.ts';
+import { requireExportedProgram } from '../node/start.ts';
 import { guardedLoad } from './builtins/install.ts';
 import { ModuleRegistry, createProcessOverlay } from './builtins/modules/registry.ts';
 import { resolveImport } from './builtins/modules/resolve.ts';
@@ -24,7 +24,7 @@ export async function loadProgram(nodeModule: string): Promise<Instantiate> {
     const why = error instanceof UsageError ? error.message : whyNotLoaded(error);
     throw new UsageError(`The node program ${nodeModule} cannot be loaded: ${why}`, { cause: error });
   };
-  const getProgram = (exports: Exports): NodeProgram => programIn(exports, nodeModule);
+  const getProgram = (exports: Exports): NodeProgram => requireExportedProgram(exports, nodeModule);
   const shared = getProgram(await guardedLoad(() => importUserModule(nodeModule)).catch(throwLoadError));
   if (isSplitbrainFile(fileURLToPath(nodeModule)) || startsSimulations(nodeModule)) return () => shared;
   return (host, log) => {

@@ -8,7 +8,7 @@
 import { fnv1a } from '../base/fnv.ts';
 import type { Json } from '../base/json.ts';
 import { createRandom, type Random } from '../base/random.ts';
-import { typeOf } from '../node/message-type.ts';
+import { readMessageType } from '../node/message-type.ts';
 import type { NodeId } from '../node/program.ts';
 import type { SimEntry, SimObserver } from './observer.ts';
 import type { LateRule } from './options.ts';
@@ -62,7 +62,7 @@ export class LateMessages {
   }
 
   #getTypeState(message: Json): TypeState {
-    const name = typeOf(message);
+    const name = readMessageType(message);
     return this.#types.getOrInsertComputed(name, () => {
       const rules = this.#rules.filter((rule) => selectsType(rule, name));
       return { rules: rules.map((rule) => ({ rule, usedUntilMs: -Infinity })), waiting: new Map() };
@@ -74,12 +74,12 @@ export class TypesSent implements SimObserver {
   readonly types = new Set<string>();
 
   note(entry: SimEntry): void {
-    if (entry.what === 'send') this.types.add(typeOf(entry.message));
+    if (entry.what === 'send') this.types.add(readMessageType(entry.message));
   }
 }
 
 /** Replaces the rule's share of types by the names that it selects from `types`. The run stays the same. */
-export function byName(rule: LateRule, types: readonly string[]): LateRule {
+export function resolveRuleTypes(rule: LateRule, types: readonly string[]): LateRule {
   return { ...rule, types: types.filter((type) => selectsType(rule, type)).sort() };
 }
 

@@ -13,7 +13,7 @@ import { NANOS_PER_MS } from '../base/time.ts';
 import type { Random } from '../base/random.ts';
 import { linkName, type ClusterRecord, type Link, type LinkShape } from '../cluster/cluster.ts';
 import { SimConnection } from './connection.ts';
-import { subjectOf, type Subject } from './event-queue.ts';
+import { createSubject, type Subject } from './event-queue.ts';
 import { LateMessages, type Lateness } from './late.ts';
 import type { MomentRandom } from './moment-random.ts';
 import type { LossReason } from './observer.ts';
@@ -128,7 +128,7 @@ export class SimNetwork {
       const link = (to: NodeId): SimLink => ({
         from,
         to,
-        subject: subjectOf(linkName({ from, to })),
+        subject: createSubject(linkName({ from, to })),
         cut: false,
         resets: 0,
         shape: {},

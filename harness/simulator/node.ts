@@ -5,7 +5,7 @@ import { defined, received, type Json, type JsonObject } from '../base/json.ts';
 import { unreachable } from '../cluster/node-group.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import { NodeAssertions } from '../node/assertions.ts';
-import { lineOf } from '../node/log.ts';
+import { formatLogLine } from '../node/log.ts';
 import { Ambushes } from '../node/ambushes.ts';
 import { DIED_AT_MOMENT, type ArmedCrash } from '../node/fault-state.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
@@ -15,7 +15,7 @@ import { createStartError } from '../cluster/not-started.ts';
 import { beginEvent, runFor, type EventOwner } from './guard/blame.ts';
 import { WallClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
-import { subjectOf, type SimEvent, type Subject } from './event-queue.ts';
+import { createSubject, type SimEvent, type Subject } from './event-queue.ts';
 import type { Host } from './guard/host.ts';
 import { isInEventOf } from './guard/own-event.ts';
 import type { Instantiate } from './instances.ts';
@@ -73,7 +73,7 @@ export class SimNode implements Receiver, EventOwner {
     this.#plan = plan;
     const { id, world, settings } = plan;
     this.id = id;
-    this.subject = subjectOf(id);
+    this.subject = createSubject(id);
     this.#programSeeds = world.random(`node/${id}`);
     this.#random = world.place(`node/${id}`);
     this.#timerRandom = world.place(`lateness/${id}`);
@@ -132,7 +132,7 @@ export class SimNode implements Receiver, EventOwner {
   }
 
   get log(): string {
-    return this.#entries.map(lineOf).join('');
+    return this.#entries.map(formatLogLine).join('');
   }
 
   /** The entries of the log, as they would be read from its text. */

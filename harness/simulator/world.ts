@@ -13,7 +13,7 @@ import type { UsageError } from '../base/errors.ts';
 import type { Activity, LostBytes } from '../cluster/cluster.ts';
 import { beginEvent, holdErrors, releaseErrors, runForNobody } from './guard/blame.ts';
 import { Checksum } from './checksum.ts';
-import { EventQueue, subjectOf, type SimEvent, type Subject } from './event-queue.ts';
+import { EventQueue, createSubject, type SimEvent, type Subject } from './event-queue.ts';
 import { holdBuiltins, releaseBuiltins } from './builtins/install.ts';
 import { drain, setRealImmediate } from './builtins/internals.ts';
 import { MomentRandom, mixBits } from './moment-random.ts';
@@ -54,7 +54,7 @@ const readRealMs = performance.now.bind(performance);
 /** The kinds of events that can run the code of an application's instances and databases. */
 const PROGRAM_EVENT_KINDS: readonly number[] = [EVENT.timer, EVENT.message, EVENT.request, EVENT.disk];
 
-const HARNESS = subjectOf('harness');
+const HARNESS = createSubject('harness');
 
 /** Number of pending `standStill` calls. While there are any, time stops in all worlds of this thread. */
 let pendingStandStills = 0;

@@ -51,7 +51,7 @@ const eventInContext = z.object({
 });
 
 /** The event that makes the failure certain: reruns that branch off before it often pass, and after it they fail. */
-export const certainShape = eventInContext.extend({
+export const decidingEventShape = eventInContext.extend({
   /** How many reruns branch off at each point, and how many fail from just before the event and just after it. */
   futures: z.object({ drawn: count, before: count, after: count }),
 });
@@ -71,6 +71,6 @@ export const needShape = z.union([
 ]);
 
 export type NodeEvent = z.infer<typeof nodeEvent>;
-export type Sighting = z.infer<typeof eventInContext>;
-export type Certain = z.infer<typeof certainShape>;
+export type EventInContext = z.infer<typeof eventInContext>;
+export type DecidingEvent = z.infer<typeof decidingEventShape>;
 export type Need = z.infer<typeof needShape>;

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { noRoom, writeRunFile } from '../base/files/run-file.ts';
+import { explainWriteFailure, writeRunFile } from '../base/files/run-file.ts';
 
 export const RUN_FILES = {
   plan: 'test.json',
@@ -70,7 +70,7 @@ export function createRunDirectory(store: string, target: string, started: Date,
       }
     }
   } catch (error) {
-    throw noRoom('create the run directory', base, error);
+    throw explainWriteFailure('create the run directory', base, error);
   }
 }
 

@@ -15,7 +15,7 @@ const DEPTH_MAX = 4;
 /** The directories that commands left in the store, relative to it: `raft/20260301T120000Z-1`. */
 export function listStore(store: string, depth = DEPTH_MAX): string[] {
   if (depth === 0) return [];
-  return entriesOf(store)
+  return readDirectoryEntries(store)
     .filter((entry) => entry.isDirectory() && !entry.name.startsWith('.') && entry.name !== 'node_modules')
     .flatMap(({ name }) => {
       const directory = join(store, name);
@@ -40,7 +40,7 @@ export function timeInName(path: string): string {
 
 /** The regular files in a directory, and after them the files below it: `test.json`, `nodes/n1/node.log`. */
 export function listFiles(directory: string): string[] {
-  const entries = entriesOf(directory);
+  const entries = readDirectoryEntries(directory);
   const below = entries
     .filter((entry) => entry.isDirectory())
     .flatMap(({ name }) => listFiles(join(directory, name)).map((path) => `${name}/${path}`));
@@ -48,7 +48,7 @@ export function listFiles(directory: string): string[] {
 }
 
 /** Empty if the directory is gone or not readable, because other processes change a store at any time. */
-export function entriesOf(directory: string): Dirent[] {
+export function readDirectoryEntries(directory: string): Dirent[] {
   try {
     return readdirSync(directory, { withFileTypes: true });
   } catch (error) {
@@ -67,7 +67,8 @@ export function removeFromStore(store: string, path: string): void {
 function repairLatestLink(directory: string): void {
   const link = join(directory, 'latest');
   // `existsSync` follows the link, so it is false both for a dangling link and for none.
-  const isDangling = !existsSync(link) && entriesOf(directory).some(({ name }) => name === 'latest');
+  const isDangling =
+    !existsSync(link) && readDirectoryEntries(directory).some(({ name }) => name === 'latest');
   if (!isDangling) return;
   rmSync(link);
   const newest = listStore(directory)

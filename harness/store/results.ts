@@ -26,7 +26,7 @@ import {
   type Validity,
   type Verdict,
 } from '../history/checker.ts';
-import type { Certain, Need } from './diagnosis.ts';
+import type { DecidingEvent, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
 import type { StepSettings } from '../steps/settings.ts';
 
@@ -261,7 +261,7 @@ export interface Symptoms {
 }
 
 /** Undefined if no deciding check failed. */
-export function symptomsOf(results: Verdicts): Symptoms | undefined {
+export function findSymptoms(results: Verdicts): Symptoms | undefined {
   const failed = listDecidingChecks(results, false);
   if (failed.length === 0) return undefined;
   const kinds = failed.flatMap(({ checker, problems }) => {
@@ -272,13 +272,13 @@ export function symptomsOf(results: Verdicts): Symptoms | undefined {
   const sentence = problem ? problemSentence(problem) : failed[0].summary;
   return {
     kinds: [...new Set(kinds)],
-    names: [...new Set(failed.flatMap(namedFailures))],
+    names: [...new Set(failed.flatMap(nameFailuresOfCheck))],
     sentence: sentence + describeUnclaimed(failed[0].checker, results.claims),
   };
 }
 
 /** The name of each problem of a failed check. A check that lists no problems is told apart by its summary. */
-export function namedFailures({ checker, problems, summary }: CheckResult): string[] {
+export function nameFailuresOfCheck({ checker, problems, summary }: CheckResult): string[] {
   const listed =
     problems.length > 0 ? problems : [{ title: 'no problem named', origin: messageTemplate(summary) }];
   return listed.map((problem) => failureName(checker, problem));
@@ -414,7 +414,7 @@ export interface Diagnosis {
   /** The faults that shrinking has added, such as `statements:delay`. */
   readonly added?: readonly string[];
   /** The event after which nearly all reruns fail. */
-  readonly certain?: Certain;
+  readonly certain?: DecidingEvent;
 }
 
 /** What one run contributes to the requirements of its plan (run/checks/requirements.ts). */

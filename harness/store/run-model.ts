@@ -19,7 +19,7 @@ import {
 } from './fault-count.ts';
 import { findHeadline } from './headline.ts';
 import type { RunRecord } from './reporter.ts';
-import { type RunResults, type TestPlan, confirmedFamilies, symptomsOf } from './results.ts';
+import { type RunResults, type TestPlan, confirmedFamilies, findSymptoms } from './results.ts';
 
 export interface RunModel {
   readonly valid: Validity;
@@ -64,7 +64,7 @@ export function buildRunModel({ plan, results, repro }: Run): RunModel {
   return {
     valid: results.valid,
     seed: plan.seed,
-    failure: headline && symptomsOf(results)?.names[0],
+    failure: headline && findSymptoms(results)?.names[0],
     sentence: headline?.sentence ?? results.summary,
     isSentenceShrunk: diagnosis !== undefined && shrunk !== undefined,
     operations: sumOperations(results.counts),

@@ -11,7 +11,7 @@ import type { FaultEffect } from '../cluster/fault.ts';
 import type { RaceSettings } from '../history/external/races.ts';
 import { startTroubleShape } from '../history/external/startup.ts';
 import type { Habits } from '../history/habits.ts';
-import { certainShape, needShape } from './diagnosis.ts';
+import { decidingEventShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import { examinedShape, validityShape as validity, sanitizeProblem } from './problem-shape.ts';
 import type { ClaimResult, Diagnosis, FaultRecord, Hold, RunResults, TestPlan } from './results.ts';
@@ -261,7 +261,7 @@ const diagnosisShape = z.object({
   startedMs: z.number(),
   needs: z.array(needShape).optional(),
   added: z.array(z.string()).optional(),
-  certain: certainShape.optional(),
+  certain: decidingEventShape.optional(),
 } satisfies FieldShapes<Diagnosis>);
 
 export const shownShape = z.object({

@@ -59,7 +59,7 @@ function groupBySuite(journals: readonly Journal[]): Journal[][] {
   const shortestFirst = journals.toSorted((a, b) => countLines(a) - countLines(b));
   const byId = new Map(shortestFirst.map((journal) => [journal.header.id, journal]));
   const oldestFirst = [...byId.values()].sort((a, b) => a.header.started.localeCompare(b.header.started));
-  return [...Map.groupBy(oldestFirst, ({ header }) => identityOf(header)).values()];
+  return [...Map.groupBy(oldestFirst, ({ header }) => identifySuite(header)).values()];
 }
 
 function hasEnded({ end }: Journal): boolean {
@@ -71,7 +71,7 @@ function countLines(journal: Journal): number {
 }
 
 /** Journals belong to the same suite exactly if this string is equal. */
-export function identityOf({ checkout, plan, shard }: Header): string {
+export function identifySuite({ checkout, plan, shard }: Header): string {
   return JSON.stringify([checkout?.commit, checkout?.dirty, plan, shard.count]);
 }
 
@@ -140,18 +140,18 @@ function describeOtherSuite(
   const isSameCommit =
     judged === undefined
       ? isExpected(header, { ...expected, plan: expected.plan && header.plan })
-      : commitWords(judged.checkout) === commitWords(header.checkout);
+      : describeCommit(judged.checkout) === describeCommit(header.checkout);
   if (isSameCommit) {
     const settings = 'configuration, targets, profile, filters, durations and number of shards';
     return `Run with different settings: ${shards}. All shards need the same ${settings}. ${START_FRESH}`;
   }
   const expectedCheckout =
     expected.commit === undefined ? undefined : { commit: expected.commit, dirty: false };
-  const wanted = commitWords(judged === undefined ? expectedCheckout : judged.checkout);
-  return `Run on a different commit: ${shards} tested ${commitWords(header.checkout)}, not ${wanted}. ${START_FRESH}`;
+  const wanted = describeCommit(judged === undefined ? expectedCheckout : judged.checkout);
+  return `Run on a different commit: ${shards} tested ${describeCommit(header.checkout)}, not ${wanted}. ${START_FRESH}`;
 }
 
-export function commitWords(checkout: Header['checkout']): string {
+export function describeCommit(checkout: Header['checkout']): string {
   if (checkout === undefined) return 'an unknown commit';
   return `commit ${checkout.commit.slice(0, 10)}${checkout.dirty ? ' with uncommitted changes' : ''}`;
 }

@@ -16,7 +16,7 @@ import { only } from '../base/strict-object.ts';
 import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
 import type { KnownFailure, Profile, RaceOptions, SuiteConfig, SuiteTest } from './config.ts';
-import { entriesOf } from './entries.ts';
+import { expandEntries } from './entries.ts';
 import { parseName } from '../findings/key.ts';
 
 export const DEFAULT_PROFILE = 'default';
@@ -149,7 +149,7 @@ const CONFIG = only({
 /** Formats the location of a field for errors: `splitbrain.config.ts: tests[0].runs`. */
 export type Place = (path: readonly PropertyKey[]) => string;
 
-export function placeIn(file: string): Place {
+export function createPlaceFormatter(file: string): Place {
   return (path) => (path.length === 0 ? file : `${file}: ${z.core.toDotPath(path)}`);
 }
 
@@ -180,7 +180,7 @@ function requireMinRuns(test: SuiteTest, where: string): void {
     throw new UsageError(
       `${where}: cannot be combined with expect: 'caught', which stops at the first failure; remove one`,
     );
-  const short = entriesOf(test).find(({ runs }) => runs < minRuns);
+  const short = expandEntries(test).find(({ runs }) => runs < minRuns);
   if (short !== undefined)
     throw new UsageError(
       `${where}: is ${minRuns}, but "${short.name}" has only ${plural(short.runs, 'run')}; lower it, or raise runs`,
@@ -222,6 +222,6 @@ export async function loadConfig(file: string): Promise<SuiteConfig> {
     throw new UsageError(
       `${file}: the default export is not a suite; write export default defineSuite({ tests: [{ target: … }] })`,
     );
-  requireConfig(config, placeIn(file));
+  requireConfig(config, createPlaceFormatter(file));
   return config;
 }

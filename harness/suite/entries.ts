@@ -27,7 +27,10 @@ const NAME_PREFIXES: Readonly<Partial<Record<string, string>>> = {
 };
 
 /** `profiles` and `requireSometimes` may be lists too, but they do not multiply the entries. */
-export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: SuiteTest, scale = 1): Entry[] {
+export function expandEntries(
+  { profiles: _profiles, requireSometimes, ...test }: SuiteTest,
+  scale = 1,
+): Entry[] {
   // A configuration in JavaScript may compute a field and get `undefined`.
   const fields = Object.entries<unknown>(test).filter(([, value]) => value !== undefined);
   let combinations: Record<string, unknown>[] = [{}];

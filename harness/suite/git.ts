@@ -9,7 +9,7 @@ export interface Revision extends Pick<Header, 'checkout'> {
 }
 
 /** Without git, as in an image, the variable SPLITBRAIN_COMMIT names the commit. */
-export function revisionAt(directory: string): Revision {
+export function readRevision(directory: string): Revision {
   const found = git(directory, ['rev-parse', 'HEAD', 'HEAD^{tree}']);
   if (found === undefined) {
     const commit = process.env['SPLITBRAIN_COMMIT'] ?? '';
@@ -22,7 +22,7 @@ export function revisionAt(directory: string): Revision {
 }
 
 /** The commit of a branch, a tag or an abbreviation; undefined if the clone lacks it. */
-export function commitOf(directory: string, ref: string): string | undefined {
+export function resolveCommit(directory: string, ref: string): string | undefined {
   return git(directory, ['rev-parse', '--verify', '--quiet', '--end-of-options', `${ref}^{commit}`]);
 }
 
@@ -36,7 +36,7 @@ export function findBase(directory: string, ref: string): Base {
   const root = git(directory, ['rev-parse', '--show-toplevel']);
   if (root === undefined)
     throw new UsageError(`--base: git finds no repository at ${directory}; remove the option`);
-  const commit = commitOf(root, ref);
+  const commit = resolveCommit(root, ref);
   if (commit === undefined)
     throw new UsageError(
       `--base: this clone has no commit "${ref}"; fetch it first, as CI often clones only one commit`,
@@ -46,7 +46,7 @@ export function findBase(directory: string, ref: string): Base {
 
 /** Whether the working tree has exactly the files of the base commit. */
 export function isUnchanged({ root, commit }: Base): boolean {
-  return commitOf(root, 'HEAD') === commit && git(root, ['diff', '--quiet', commit]) !== undefined;
+  return resolveCommit(root, 'HEAD') === commit && git(root, ['diff', '--quiet', commit]) !== undefined;
 }
 
 export function checkOut({ root, commit }: Base, scratch: string): string {
@@ -61,7 +61,7 @@ export function checkOut({ root, commit }: Base, scratch: string): string {
   throw new HarnessError(`git cannot check out ${commit.slice(0, 10)}`);
 }
 
-export function changedSince({ root, commit }: Base, names: readonly string[]): string[] {
+export function listChangedFiles({ root, commit }: Base, names: readonly string[]): string[] {
   const patterns = names.map((name) => `:(glob)**/${name}`);
   const changed = git(root, ['diff', '--name-only', commit, '--', ...patterns]);
   if (changed === undefined)

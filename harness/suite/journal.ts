@@ -11,10 +11,10 @@ import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
 import { readText } from '../base/read-text.ts';
-import { noRoom, writeRunFile } from '../base/files/run-file.ts';
+import { explainWriteFailure, writeRunFile } from '../base/files/run-file.ts';
 import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
-import { entriesOf, isRunName } from '../store/list.ts';
+import { readDirectoryEntries, isRunName } from '../store/list.ts';
 import { JOURNAL_VERSION, migrateJournal } from '../store/migrations.ts';
 import { version } from '../base/version.ts';
 import { shownShape, environmentShape, runKindMarkShapes } from '../store/shapes.ts';
@@ -248,7 +248,7 @@ export class JournalWriter implements Journal {
     try {
       appendFileSync(this.#file, `${hideInJson(JSON.stringify(line))}\n`);
     } catch (error) {
-      throw noRoom('write', this.#file, error);
+      throw explainWriteFailure('write', this.#file, error);
     }
   }
 }
@@ -264,7 +264,7 @@ export function writeJournal({ store, header, lines, end }: Journal): string {
 
 /** The paths of all journals in and below a directory. No link is followed. */
 export function findJournals(path: string, depth = DEPTH_MAX): string[] {
-  return entriesOf(path).flatMap((entry) => {
+  return readDirectoryEntries(path).flatMap((entry) => {
     const { name } = entry;
     if (entry.isFile()) return basename(path) === DIRECTORY && FILE.test(name) ? [join(path, name)] : [];
     const isSkipped = name.startsWith('.') || name === 'node_modules' || isRunName(name);

@@ -8,7 +8,7 @@ import { type AssertionCount, listUnmetAssertions } from '../explore/coverage/ta
 import { UnknownRunTally, hasEnoughVerdicts } from '../explore/unknown-runs.ts';
 import { capitalized, formatCount, plural } from '../base/words.ts';
 import { findRunTraits } from '../history/external/run-traits.ts';
-import { type FailedRuns, commandFor } from '../findings/gate/findings.ts';
+import { type FailedRuns, formatRunCommand } from '../findings/gate/findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { listUntestedClaims, formatAssertionNames } from './reach.ts';
@@ -164,7 +164,7 @@ function findRunError({ entry, runs }: EntryEvidence): Ruling | undefined {
     runs.find(({ trouble }) => trouble === 'usage') ?? runs.find(({ trouble }) => trouble === 'harness');
   if (run === undefined) return undefined;
   const { sentence = '' } = run;
-  const command = commandFor(entry, run.seed);
+  const command = formatRunCommand(entry, run.seed);
   return run.trouble === 'usage'
     ? { state: 'refused', words: `The test cannot be run: ${sentence}`, command }
     : { state: 'harness', words: `splitbrain itself failed: ${sentence}`, command };
@@ -202,7 +202,7 @@ function findTooFewVerdicts(evidence: EntryEvidence): Ruling | undefined {
   const words = untested
     ? `The verdict is unknown for the ${plural(untested.runs, 'run')} with ${untested.part}.`
     : `Unknown verdict in ${unknownRuns.runs} of ${plural(runs.length, 'run')}: ${reason}`;
-  return { state: 'unknown', words, command: commandFor(entry, (untested?.seeds ?? seeds)[0]) };
+  return { state: 'unknown', words, command: formatRunCommand(entry, (untested?.seeds ?? seeds)[0]) };
 }
 
 /** Each run of an exhaustive search for races tries other pairs of requests, so a pass needs all of them. */
@@ -210,7 +210,7 @@ function findUntriedPairs({ entry, runs, noTime, areShardsComplete }: EntryEvide
   const incomplete = runs.find(({ valid, doubt }) => valid === 'unknown' || doubt !== undefined);
   if (incomplete !== undefined) {
     const words = incomplete.doubt ?? incomplete.sentence ?? '';
-    return { state: 'unknown', words, command: commandFor(entry, incomplete.seed) };
+    return { state: 'unknown', words, command: formatRunCommand(entry, incomplete.seed) };
   }
   if (noTime > 0) return unknownBecause('Some pairs were not tried. Raise the budget, or add shards.');
   if (!areShardsComplete) return unknownBecause('A shard has not finished, so some pairs may be untried.');
@@ -243,5 +243,5 @@ function findUnmetRequirements({ entry, runs, noTime, hasAllShards }: EntryEvide
   const testRemedy = `${noTime > 0 ? 'raise the budget' : 'give it more runs'}, or change its faults`;
   const remedy = kind === 'regression' ? REGRESSION_REMEDY : testRemedy;
   const words = `${capitalized(describeMissing(missing, remedy))}.`;
-  return { state: 'unknown', words, command: commandFor(entry, missing[0].seed ?? runs[0].seed) };
+  return { state: 'unknown', words, command: formatRunCommand(entry, missing[0].seed ?? runs[0].seed) };
 }

@@ -8,7 +8,7 @@ import { type Validity, worst } from '../history/checker.ts';
 import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
 import { OUTDATED_NOTE } from '../repro/run/regression-rules.ts';
-import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
+import { type Expected, type Joined, describeCommit, joinAttempts } from './attempts.ts';
 import { type FailedRuns, applyShares, groupFailures } from '../findings/gate/findings.ts';
 import { listGateFindings } from '../findings/gate/list.ts';
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
@@ -136,9 +136,9 @@ function describeAbsentKnownFailures(
 /** Whether another suite found a violation in the same commit. That counts, whatever its plan was. */
 function hasViolationInOtherSuite({ judged, otherSuites }: Joined, store: string): boolean {
   if (judged.length === 0) return false;
-  const commit = commitWords(judged[0].header.checkout);
+  const commit = describeCommit(judged[0].header.checkout);
   return otherSuites
-    .filter(([{ header }]) => commitWords(header.checkout) === commit)
+    .filter(([{ header }]) => describeCommit(header.checkout) === commit)
     .some((suite) => judgeSuite(joinAttempts(suite), store).findings.some(({ blocks }) => blocks));
 }
 
@@ -210,6 +210,10 @@ function describeOrigin({ judged }: Joined): Pick<Gate, 'origin' | 'profile' | '
   const seeds = [...new Set(judged.map((journal) => journal.header.seed))];
   const sharedSeed = `Seed ${seeds[0]}, ${SEED_SOURCES[seedFrom]}`;
   const seedText = seeds.length === 1 ? sharedSeed : 'A seed for each shard (see gate.json)';
-  const parts = [seedText, commitWords(checkout), ...(profile === undefined ? [] : [`profile ${profile}`])];
+  const parts = [
+    seedText,
+    describeCommit(checkout),
+    ...(profile === undefined ? [] : [`profile ${profile}`]),
+  ];
   return { origin: `${parts.join('; ')}.`, profile, seeds };
 }

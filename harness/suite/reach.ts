@@ -78,7 +78,7 @@ export function formatAssertionNames(assertions: readonly AssertionCount[]): str
   return [...assertions.slice(0, NAMED_MAX).map(formatAssertionName), ...more].join(', ');
 }
 
-export function coverageOf({ entries }: Header, runs: readonly RunLine[]): FileCoverage[] {
+export function sumCoverage({ entries }: Header, runs: readonly RunLine[]): FileCoverage[] {
   const runsByEntry = Map.groupBy(runs, ({ entry }) => entry);
   return joinCoverage(
     entries.flatMap(({ points }, index) =>

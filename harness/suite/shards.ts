@@ -42,7 +42,7 @@ export interface Share {
  * The runs of each piece of work that this shard makes. Runs are assigned longest first, each to the shard with the
  * least load so far. That spreads each entry over all shards, so a wrong duration harms the balance little.
  */
-export function sharesOf(work: readonly Work[], shard: Shard): Share[] {
+export function assignShares(work: readonly Work[], shard: Shard): Share[] {
   // A group is one piece of work whose runs are assigned one by one, or several pieces that are assigned at once.
   const indexesByGroup = Map.groupBy(work.keys(), (index) => work[index].together ?? index);
   const groups = [...indexesByGroup.values()].map((indexes) => {

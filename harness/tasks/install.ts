@@ -17,7 +17,7 @@ import type { Finding } from '../programs/docker/diagnose.ts';
 import { loadSubject } from '../plan/plan.ts';
 import { findSystem } from '../run/target/target.ts';
 import { findTestbed } from '../stock/testbed.ts';
-import { entriesOf } from '../suite/entries.ts';
+import { expandEntries } from '../suite/entries.ts';
 import { resolveTarget } from '../suite/plan-entry.ts';
 import { fix, diagnoseVm } from './doctor.ts';
 import { type SuiteSource, regressionsDirectory } from './suite/plan.ts';
@@ -120,7 +120,7 @@ function removeDuplicates<T>(values: readonly T[]): T[] {
 /** The entries of all profiles, since one image serves them all, and the regressions. */
 function listUses(source: SuiteSource): TargetUse[] {
   const uses: TargetUse[] = source.config.tests
-    .flatMap((test) => entriesOf(test))
+    .flatMap((test) => expandEntries(test))
     .map((entry) => ({ ...entry, target: resolveTarget(source.home, entry.target) }));
   const directory = regressionsDirectory(source);
   for (const path of findRegressions(directory)) {

@@ -1,13 +1,13 @@
 /** Draws the figures of a problem (harness/history/figure.ts) with their captions. None of them needs a script. */
 import {
-  momentsIn,
+  listFigureMoments,
   type Cell,
   type Figure,
   type RingFigure,
   type TableFigure,
 } from '../../harness/history/figure.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { timeOf } from '../scene.ts';
+import { toTestTime } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { formatCount } from '../../harness/base/words.ts';
 import { compact } from '../compact.ts';
@@ -21,7 +21,7 @@ const RING_ACROSS_MAX = 4;
 const TEXT_MAX = 300;
 
 export function drawFigure(figure: Figure, story: Story, record: RunRecord): Markup {
-  const usesLogTimes = momentsIn(figure).some((moment) => typeof moment !== 'number');
+  const usesLogTimes = listFigureMoments(figure).some((moment) => typeof moment !== 'number');
   const notes = compact([
     figure.shape === 'lanes' && 'Time runs left to right, not to scale.',
     usesLogTimes && clockWords(record),
@@ -67,7 +67,7 @@ function drawTable({ title, columns, rows }: TableFigure, record: RunRecord): Ma
   const content = (cell: Cell): Child => {
     if (typeof cell !== 'object') return typeof cell === 'number' ? formatCount(cell) : cut(cell, TEXT_MAX);
     if ('wrong' in cell) return markup`<span class="mark wrong">✗ ${content(cell.wrong)}</span>`;
-    const time = timeOf(cell.at, record);
+    const time = toTestTime(cell.at, record);
     return markup`<span class="moment"${linkTo({ from: time, to: time, words: title })}>${seconds(time)}</span>`;
   };
   const head = columns.map((name) => (name === '' ? markup`<td></td>` : markup`<th>${name}</th>`));

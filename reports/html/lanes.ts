@@ -3,13 +3,13 @@
  * gap of seconds takes no more room than one of microseconds, and the browser widens each bar until its label fits. The
  * picture is text: it needs no script, and it can be searched, printed and read aloud.
  */
-import { momentsIn, type LanesFigure, type Mark, type Moment } from '../../harness/history/figure.ts';
+import { listFigureMoments, type LanesFigure, type Mark, type Moment } from '../../harness/history/figure.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord, TraceEntry } from '../../harness/store/results.ts';
 import { listDeaths, readEffect, narrowToHeld } from '../../harness/store/fault-record.ts';
 import { describeFault, isDuring } from '../cause.ts';
-import { periodOf, timeOf, type Period } from '../scene.ts';
+import { enclosingPeriod, toTestTime, type Period } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { cut, seconds } from '../words.ts';
 import { markup, scrolling, type Markup } from './markup.ts';
@@ -54,7 +54,7 @@ interface Crashes {
 }
 
 export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecord): Markup {
-  const period = periodOf(momentsIn(figure).map((moment) => timeOf(moment, record)));
+  const period = enclosingPeriod(listFigureMoments(figure).map((moment) => toTestTime(moment, record)));
   if (period === undefined) return markup``;
   const rows = buildRows(figure, period, story, record);
   const allBars = rows.flatMap(({ bars }) => bars);
@@ -117,7 +117,7 @@ function widenPeriod(period: Period, faults: readonly FaultRecord[], crashes: re
   const earlier = faults.map(narrowToHeld).filter(({ end }) => end !== undefined && end <= period[0]);
   const outageTimes = crashes.flatMap(({ outages }) => outages.flatMap(({ from, to }) => [from, to]));
   const times = [...period, ...earlier.map(({ start }) => start), ...outageTimes.filter(Number.isFinite)];
-  return periodOf(times) ?? period;
+  return enclosingPeriod(times) ?? period;
 }
 
 function findCrashes(node: string, period: Period, record: RunRecord): Crashes {
@@ -169,7 +169,7 @@ function findCrashInLog(node: string, [from, to]: Period, record: RunRecord): Ba
   const boot = log.find(({ event }) => event === 'started');
   for (const entry of log) {
     const label = CRASH_EVENTS.get(entry.event);
-    const time = timeOf({ logged: entry.time }, record);
+    const time = toTestTime({ logged: entry.time }, record);
     if (label !== undefined && entry !== boot && time >= from && time <= to)
       return [{ from: time, to: time, label: `${node} ${label}`, look: 'struck' }];
   }
@@ -177,7 +177,7 @@ function findCrashInLog(node: string, [from, to]: Period, record: RunRecord): Ba
 }
 
 function markBar({ from, to = from, label, look }: Mark, record: RunRecord): Bar {
-  const time = (moment: Moment): number => timeOf(moment, record);
+  const time = (moment: Moment): number => toTestTime(moment, record);
   // A node's clock may have jumped back in between.
   const end = to === 'open' ? Infinity : Math.max(time(from), time(to));
   return { from: time(from), to: end, label, look: look ?? 'done' };

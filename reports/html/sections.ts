@@ -1,6 +1,6 @@
 /** The sections of the page that need no script: what was tested, claims, checks, faults and help. */
 import type { Validity } from '../../harness/history/checker.ts';
-import { varietyOf } from '../../harness/history/variety.ts';
+import { listRunVariations } from '../../harness/history/variety.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
@@ -48,7 +48,7 @@ export function testedSection(record: ReportedRun): Markup {
     ['Workload', plan.workload],
     ['Nodes', `${plan.nodes.join(', ')} (runtime ${plan.runtime})`],
     ['Clients', clientWords(plan)],
-    ...varietyOf(plan).map(({ subject, words }) =>
+    ...listRunVariations(plan).map(({ subject, words }) =>
       subject === 'habit' ? ['Habit', `clients ${words}`] : [capitalized(subject), words],
     ),
     ['Faults requested', requestedWords(plan)],

@@ -1,6 +1,6 @@
 /** The section "The deciding event": the event of a shrunk run after which nearly all reruns fail. */
 import { placeWords } from '../../harness/history/code-place.ts';
-import type { Certain, NodeEvent } from '../../harness/store/diagnosis.ts';
+import type { DecidingEvent, NodeEvent } from '../../harness/store/diagnosis.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { describeCertain, describeEvent, describeFutures } from '../certain.ts';
 import { buildStory } from '../story.ts';
@@ -29,7 +29,7 @@ export function smallRunSection(record: RunRecord): Child {
   );
 }
 
-function drawDecidingEvent(decision: Certain): Markup {
+function drawDecidingEvent(decision: DecidingEvent): Markup {
   const { event, earlier } = decision;
   const rows = [...earlier.map((cause) => eventRow(cause, false)), eventRow(event, true)];
   // Only node programs report a status, so a run without states is that of an application.
@@ -56,7 +56,7 @@ function eventRow(event: NodeEvent, isDeciding: boolean): Child[] {
 }
 
 /** A row for each field of `status()`, and a column for each node. The fields that have changed come first. */
-function statusTable({ states }: Certain): Child {
+function statusTable({ states }: DecidingEvent): Child {
   // `before` has only the fields that the event has changed. A node that is down has no `status`.
   const changedFields = states.flatMap(({ before }) => Object.keys(before));
   const allFields = states.flatMap(({ status = {} }) => Object.keys(status));

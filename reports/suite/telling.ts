@@ -21,7 +21,7 @@ import {
 } from '../story.ts';
 
 /** Describes the failure with this name. Fields that the run does not know are absent. */
-export function tellFailure(record: RunRecord, failure: string): Partial<Telling> {
+export function describeFailure(record: RunRecord, failure: string): Partial<Telling> {
   const { check } = parseName(failure);
   // A search has one story, but each of its findings is a failure of its own.
   const finding = record.results.checks
@@ -63,7 +63,7 @@ function findStory(record: RunRecord, failure: string): Story | undefined {
 }
 
 /** Merges each description into its finding, and into the line that lists that finding under its cause. */
-export function retellFindings(
+export function applyDescriptions(
   findings: readonly GateFinding[],
   descriptions: ReadonlyMap<GateFinding, Partial<Telling>>,
 ): GateFinding[] {

@@ -4,7 +4,7 @@
  */
 import { blame, labelledCalls } from '../../checkers/common/blame.ts';
 import { entriesOf } from '../../checkers/common/calls.ts';
-import { examinedBy } from '../../checkers/common/vocabulary.ts';
+import { withExamined } from '../../checkers/common/vocabulary.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import { op, repeat } from '../../harness/generator/index.ts';
@@ -61,7 +61,11 @@ export const handover: Checker = {
         : describeFailedTransfer(call, keyText(to), show(term), leaders);
     });
     const summary = `${plural(transfers.length, 'leadership transfer')}, ${problems.length} without effect.`;
-    return examinedBy(WORDS, history, transfers.length, { valid: problems.length === 0, summary, problems });
+    return withExamined(WORDS, history, transfers.length, {
+      valid: problems.length === 0,
+      summary,
+      problems,
+    });
   },
 };
 

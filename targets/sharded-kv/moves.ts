@@ -4,7 +4,7 @@
  */
 import { blame, earlierWords, labelledCalls } from '../../checkers/common/blame.ts';
 import { entriesOf } from '../../checkers/common/calls.ts';
-import { examinedBy } from '../../checkers/common/vocabulary.ts';
+import { withExamined } from '../../checkers/common/vocabulary.ts';
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
 import { flipFlop, op, repeat } from '../../harness/generator/index.ts';
@@ -138,7 +138,7 @@ export const configurations: Checker = {
       return violation === undefined ? [] : problemOf(call, violation);
     });
     const summary = `${plural(answered.length, 'configuration')}, ${problems.length} wrong.`;
-    return examinedBy(WORDS, history, answered.length, { valid: problems.length === 0, summary, problems });
+    return withExamined(WORDS, history, answered.length, { valid: problems.length === 0, summary, problems });
   },
 };
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { assertions } from '../../checkers/standard/assertions.ts';
-import { assertionsIn } from '../../harness/history/assertions.ts';
+import { listAssertions } from '../../harness/history/assertions.ts';
 import { watchInvariants } from '../../harness/invariants/run/node-watch.ts';
 import { readNodeLogs } from '../../harness/store/node-logs.ts';
 
@@ -55,7 +55,7 @@ export function testAssertions(cluster, directory, { shiftsSystem = false } = {}
     await ask('n1', 'run', { name: 'check', value: true });
     const seen = await logs();
     assert.equal(assertions.check([], { logs: seen }).summary, '2 invariants held.');
-    assert.equal(assertionsIn(seen, 'sometimes')[0].entry.name, 'good');
+    assert.equal(listAssertions(seen, 'sometimes')[0].entry.name, 'good');
     assert.equal(await look({}), undefined);
   });
 
@@ -66,7 +66,7 @@ export function testAssertions(cluster, directory, { shiftsSystem = false } = {}
     await ask('n2', 'check', { holds: false, name: 'bad' });
     await cluster().kill('n2');
     await cluster().restart('n2');
-    const failed = assertionsIn(await logs(), 'always').filter(({ entry }) => !entry.held);
+    const failed = listAssertions(await logs(), 'always').filter(({ entry }) => !entry.held);
     assert.deepEqual(
       failed.map(({ node, entry }) => [node, lineAt(entry.at).trim()]),
       [

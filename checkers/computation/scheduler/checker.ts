@@ -7,7 +7,7 @@ import { nodeOf } from '../../../harness/history/words.ts';
 import { labelledCalls } from '../../common/blame.ts';
 import { finding, undecided, verdictOn } from '../../common/findings.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
-import { examinedBy, type Vocabulary } from '../../common/vocabulary.ts';
+import { withExamined, type Vocabulary } from '../../common/vocabulary.ts';
 import {
   collectEvidence,
   datedCalls,
@@ -163,7 +163,7 @@ export function queueChecker({ name, rule, subjects, count, appliesTo, flaws }: 
         finding(kind, sameKind, (found) => explain(found, evidence, rule, startedMs)),
       );
       const verdict = verdictOn(`${formatCount(checked)} ${subjects}`, findings, { checked });
-      return examinedBy({ ...FUNCTIONS, what: subjects }, history, checked, verdict);
+      return withExamined({ ...FUNCTIONS, what: subjects }, history, checked, verdict);
     },
   };
 }

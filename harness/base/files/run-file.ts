@@ -18,12 +18,12 @@ export function writeWholeFile(directory: string, name: string, text: string): v
     renameSync(temporary, path);
   } catch (error) {
     if (existsSync(temporary)) rmSync(temporary);
-    throw noRoom('write', path, error);
+    throw explainWriteFailure('write', path, error);
   }
 }
 
 /** The error for a file or directory that cannot be made, with the remedy. */
-export function noRoom(action: string, path: string, cause: unknown): HarnessError {
+export function explainWriteFailure(action: string, path: string, cause: unknown): HarnessError {
   return new HarnessError(
     `cannot ${action} ${path}: ${messageOf(cause)}. Free some disk space, or choose a different directory with --out`,
     { cause },

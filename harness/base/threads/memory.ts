@@ -9,7 +9,7 @@ export const OUT_OF_MEMORY =
   'or a shorter history';
 
 /** Whether the reason for an unknown verdict is `OUT_OF_MEMORY`. Journals store the reason only as text. */
-export const tellsOfNoMemory = (reason: string): boolean => reason.includes(OUT_OF_MEMORY);
+export const isOutOfMemoryReason = (reason: string): boolean => reason.includes(OUT_OF_MEMORY);
 
 /** The words of V8, Node.js and C++ when the heap is full, or an array, a table or a text cannot grow. */
 const OUT_OF_MEMORY_MESSAGES = [

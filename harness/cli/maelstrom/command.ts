@@ -28,7 +28,7 @@ Examples:
 const REFUSED = {
   analyze: 'check a stored run again with "splitbrain check store/latest"',
   demo: 'that command needs the programs that come with Maelstrom; try "splitbrain demo"',
-  doc: "that command writes Maelstrom's own manual; see docs/guides/maelstrom.md",
+  doc: "that command writes Maelstrom's own manual; see docs/guides/external-systems.md#maelstrom",
 };
 
 /** @param serve the command `splitbrain serve` */

@@ -7,7 +7,7 @@
  * Until a message is lost or duplicated, acknowledgements pass unread.
  */
 import { isJsonObject } from '../../base/json.ts';
-import { decodeFrame, encodeFrame, FRAME, framesIn, FrameSplitter } from '../../node/network/frames.ts';
+import { decodeFrame, encodeFrame, FRAME, splitFrames, FrameSplitter } from '../../node/network/frames.ts';
 
 /** A run of forwarded bytes: how many the receiver gets, and how many of the sender's bytes they represent. */
 interface Segment {
@@ -60,7 +60,7 @@ export class Acknowledgements {
   }
 
   #readLatest(): void {
-    const last = this.#latest === undefined ? undefined : framesIn(this.#latest).at(-1);
+    const last = this.#latest === undefined ? undefined : splitFrames(this.#latest).at(-1);
     this.#latest = undefined;
     const body = last === undefined ? undefined : decodeFrame(last).body;
     if (isJsonObject(body) && typeof body['bytes'] === 'number') this.#readByReceiver = body['bytes'];

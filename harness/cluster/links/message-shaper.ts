@@ -6,7 +6,7 @@
  *
  * It affects whole messages and not packets, because TCP would repair a lost packet before the program could notice.
  */
-import { damaged, FRAME, framesIn, FrameSplitter, kindOf } from '../../node/network/frames.ts';
+import { flipBodyBit, FRAME, splitFrames, FrameSplitter, readFrameKind } from '../../node/network/frames.ts';
 import type { LinkShape } from '../cluster.ts';
 import type { Gate } from './gate.ts';
 
@@ -35,7 +35,7 @@ export class MessageShaper {
     const frames = this.#splitter.pass(chunk);
     const { shape } = this.#gate;
     if (this.#splitter.isOpaque || !shapesMessages(shape)) return this.#delayOnly(frames);
-    return framesIn(frames).flatMap((frame) => this.#shapeFrame(frame, shape));
+    return splitFrames(frames).flatMap((frame) => this.#shapeFrame(frame, shape));
   }
 
   rest(): Parcel[] {
@@ -43,12 +43,12 @@ export class MessageShaper {
   }
 
   #shapeFrame(frame: Buffer, shape: LinkShape): Parcel[] {
-    const kind = kindOf(frame);
+    const kind = readFrameKind(frame);
     if (kind !== FRAME.message && kind !== FRAME.probe) return this.#delayOnly(frame);
     const { loss = 0, duplicate = 0, corrupt = 0 } = shape;
     if (this.#happens(loss))
       return [{ bytes: NOTHING, sent: frame.length, delayMs: this.#gate.drawDelayMs(), heldBackMs: 0 }];
-    const bytes = this.#happens(corrupt) ? damaged(frame, this.#gate.random.next()) : frame;
+    const bytes = this.#happens(corrupt) ? flipBodyBit(frame, this.#gate.random.next()) : frame;
     const parcels = [this.#parcel(bytes, frame.length, shape)];
     if (this.#happens(duplicate)) parcels.push(this.#parcel(bytes, 0, shape));
     return parcels;

@@ -5,7 +5,7 @@
  * not of executions, so they do not depend on how the runs were spread over processes.
  */
 import { sum } from '../../base/collections.ts';
-import { assertionsIn, isDeclaration } from '../../history/assertions.ts';
+import { listAssertions, isDeclaration } from '../../history/assertions.ts';
 import type { CheckContext } from '../../history/checker.ts';
 import { unpackFlags } from './flags.ts';
 
@@ -54,7 +54,7 @@ export interface AssertionCount extends Assertion {
 /** Reads from the nodes' logs which assertions a run has reached. Undefined if the logs mention no assertion. */
 export function findReachedAssertions(logs: CheckContext['logs']): AssertionsReached | undefined {
   const collectNames = (kind: Assertion['kind']): Set<string> =>
-    new Set(assertionsIn(logs, kind).map(({ entry }) => entry.name));
+    new Set(listAssertions(logs, kind).map(({ entry }) => entry.name));
   const names = { sometimes: collectNames('sometimes'), always: collectNames('always') };
   const unreached = new Map<string, Assertion>();
   for (const { kind, name, at } of Object.values(logs).flatMap((log) => log.filter(isDeclaration)))

@@ -15,7 +15,7 @@ import { UsageError, ignoreErrors } from '../../base/errors.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
-import type { Certain } from '../../store/diagnosis.ts';
+import type { DecidingEvent } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
 import { FUTURE_COUNT, WORST_FUTURE, type FuturePlan } from '../evaluate/future.ts';
 import type { Witnessed } from '../evaluate/witness.ts';
@@ -40,7 +40,7 @@ export async function findDecidingEvent(
   failingRun: Witnessed,
   evaluator: Evaluator,
   isTimeOver: () => boolean,
-): Promise<Certain | undefined> {
+): Promise<DecidingEvent | undefined> {
   const { turns, wrongRead, hasOnlyStalls } = failingRun;
   const isEndless = isProblemInLogs(failingRun) && !hasOnlyStalls;
   const createFutures = ({ isSlow }: { isSlow: boolean }): Futures =>

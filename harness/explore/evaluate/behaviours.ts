@@ -9,7 +9,7 @@
 import { FNV_BASIS, fnv1a } from '../../base/fnv.ts';
 import type { Json } from '../../base/json.ts';
 import { isClient } from '../../history/operation.ts';
-import { typeOf } from '../../node/message-type.ts';
+import { readMessageType } from '../../node/message-type.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 import type { SimEntry, SimObserver } from '../../simulator/observer.ts';
 import type { SimulatedRun } from './simulate.ts';
@@ -30,7 +30,7 @@ export class Behaviours implements SimObserver {
   note(entry: SimEntry): void {
     switch (entry.what) {
       case 'send':
-        this.#messageTypes.set(entry.id, typeOf(entry.message));
+        this.#messageTypes.set(entry.id, readMessageType(entry.message));
         break;
       case 'deliver':
         this.#count(`${this.#takeMessageType(entry.id)} to ${this.#getRole(entry.to)}`);

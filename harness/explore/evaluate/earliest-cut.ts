@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import { symptomsOf } from '../../store/results.ts';
+import { findSymptoms } from '../../store/results.ts';
 import { type Judgement, type SimulatedRun, judge } from './simulate.ts';
 
 /** The run has exceeded its time already, so the binary search stops after this long, with its best prefix so far. */
@@ -22,7 +22,7 @@ export async function findEarliestCut(
   testbed: Testbed,
 ): Promise<Scenario> {
   const { scenario, eventCounts } = run;
-  const failureNames = symptomsOf(judgement)?.names;
+  const failureNames = findSymptoms(judgement)?.names;
   const deadlineMs = performance.now() + SEARCH_LIMIT_MS;
   // A prefix that ends at the entry `tooEarly` lacks a failure. A prefix that ends at `lateEnough` has all of them.
   // Both begin just outside the history: at the empty prefix, and at the whole run.
@@ -31,7 +31,7 @@ export async function findEarliestCut(
   while (lateEnough - tooEarly > 1 && performance.now() < deadlineMs) {
     const middle = Math.floor((tooEarly + lateEnough) / 2);
     const prefixJudgement = await judge(cutAfterEntry(run, middle), testbed, SEARCH_LIMIT_MS);
-    if (isDeepStrictEqual(symptomsOf(prefixJudgement)?.names, failureNames)) lateEnough = middle;
+    if (isDeepStrictEqual(findSymptoms(prefixJudgement)?.names, failureNames)) lateEnough = middle;
     else tooEarly = middle;
   }
   return lateEnough < eventCounts.length ? { ...scenario, eventLimit: eventCounts[lateEnough] } : scenario;

@@ -6,7 +6,7 @@ import type { Kind } from '../../run/kind.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import type { WriteRunOptions } from '../../run/write-run.ts';
-import type { Sighting } from '../../store/diagnosis.ts';
+import type { EventInContext } from '../../store/diagnosis.ts';
 import type { CheckResult, Failure, Shown, Symptoms } from '../../store/results.ts';
 import type { CoverageSubject } from '../coverage/program.ts';
 import type { AssertionsReached } from '../coverage/tally.ts';
@@ -84,7 +84,7 @@ export interface Outcome {
   /** A description of the failure for a report (witness.ts). */
   readonly witnessed?: Witnessed | undefined;
   /** A description of one event for a report (witness-event.ts). */
-  readonly sighting?: Sighting | undefined;
+  readonly sighting?: EventInContext | undefined;
   /** The code that has run, with one bit for each point of the program, in base64. */
   readonly covered?: string;
 }

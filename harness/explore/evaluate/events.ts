@@ -9,11 +9,11 @@ import { basename, isAbsolute } from 'node:path';
 import { type Json, isJsonObject } from '../../base/json.ts';
 import { type StackFrame, isOfHarness, isOfPackage, stackHere } from '../../base/stack.ts';
 import type { SavedStatement } from '../../history/external/statement.ts';
-import { typeOf } from '../../node/message-type.ts';
+import { readMessageType } from '../../node/message-type.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
 import type { SimEntry, SimObserver } from '../../simulator/observer.ts';
 import { type SimJournal, EVENT, TURN } from '../../simulator/world.ts';
-import type { NodeEvent, Sighting } from '../../store/diagnosis.ts';
+import type { NodeEvent, EventInContext } from '../../store/diagnosis.ts';
 
 export interface HandledEvent extends Omit<NodeEvent, 'code'> {
   readonly turns: number[];
@@ -63,7 +63,7 @@ export abstract class EventLog implements SimObserver, SimJournal {
     event: HandledEvent,
     lastTurn: number,
     nodes: readonly string[],
-  ): Sighting['states'];
+  ): EventInContext['states'];
   /** Whether the event is so uninformative that a report leaves it out of a chain of causes. */
   abstract isRoutine(event: Pick<HandledEvent, 'what' | 'name'>): boolean;
   protected abstract describeMessage(
@@ -131,7 +131,7 @@ export abstract class EventLog implements SimObserver, SimJournal {
 
   #noteSend(entry: Entry<'send'>): void {
     const { time, id, from: node, to, message } = entry;
-    const name = typeOf(message);
+    const name = readMessageType(message);
     const cause = this.byTurn.get(this.currentTurn);
     if (!this.isRoutine({ what: 'message', name }))
       this.outputs.push({ time, node, description: `${name} to ${to}` });

@@ -7,7 +7,7 @@ import { stackHere } from '../../base/stack.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
 import type { SimEntry } from '../../simulator/observer.ts';
 import { EVENT } from '../../simulator/world.ts';
-import type { Sighting } from '../../store/diagnosis.ts';
+import type { EventInContext } from '../../store/diagnosis.ts';
 import { type Entry, type HandledEvent, type SentMessage, EventLog, isUserCode } from './events.ts';
 
 const CONNECTION_MESSAGES: readonly string[] = ['connect', 'login', 'close'];
@@ -42,7 +42,7 @@ export class ExternalEventLog extends EventLog {
     this.beginEvent({ time, node: to, what: 'loss', from, ...this.messagesById.get(id) });
   }
 
-  listStatesAfter(): Sighting['states'] {
+  listStatesAfter(): EventInContext['states'] {
     return [];
   }
 

@@ -7,7 +7,7 @@
  */
 import { isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_SECOND } from '../../base/time.ts';
-import { checksumOf } from '../../simulator/checksum.ts';
+import { computeChecksum } from '../../simulator/checksum.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
 import { EVENT, type SimJournal } from '../../simulator/world.ts';
 
@@ -36,7 +36,7 @@ export class Journal implements SimJournal {
     this.#numbers[offset + FIELD.label] = this.#labels.getOrInsert(label, this.#labels.size);
     this.#numbers[offset + FIELD.checksum] = checksum;
     this.#numbers[offset + FIELD.contentHash] =
-      content === undefined ? 0 : checksumOf(JSON.stringify(content));
+      content === undefined ? 0 : computeChecksum(JSON.stringify(content));
   }
 
   findFirstDifference(that: Journal): number | undefined {

@@ -14,7 +14,7 @@ import {
   countLeaderChanges,
   decides,
   findDecidingCheck,
-  symptomsOf,
+  findSymptoms,
 } from '../../store/results.ts';
 import { findReachedAssertions } from '../coverage/tally.ts';
 import { measure } from '../measurement.ts';
@@ -71,7 +71,7 @@ export function summarizeRun(run: JudgedRun): Outcome {
     valid,
     ...defined({
       failure,
-      symptoms: symptomsOf(run),
+      symptoms: findSymptoms(run),
       shown,
       asserted: findReachedAssertions(logs),
       leaderChanges: countLeaderChanges(run),

@@ -7,7 +7,7 @@
  */
 import type { Json } from '../../base/json.ts';
 import type { SimEntry } from '../../simulator/observer.ts';
-import type { Sighting } from '../../store/diagnosis.ts';
+import type { EventInContext } from '../../store/diagnosis.ts';
 import {
   type Entry,
   type HandledEvent,
@@ -43,7 +43,7 @@ export class ProgramEventLog extends EventLog {
       this.#statusChanges.push({ turn, node: entry.node, status: undefined });
   }
 
-  listStatesAfter(event: HandledEvent, lastTurn: number, nodes: readonly string[]): Sighting['states'] {
+  listStatesAfter(event: HandledEvent, lastTurn: number, nodes: readonly string[]): EventInContext['states'] {
     return nodes.map((node) => {
       const changes = this.#statusChanges.filter((change) => change.node === node);
       if (node === event.node) return { node, ...compareStatus(changes, event.turns[0], lastTurn) };

@@ -3,7 +3,7 @@ import { defined } from '../../base/json.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt } from '../../platform/read-place.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import type { NodeEvent, Sighting } from '../../store/diagnosis.ts';
+import type { NodeEvent, EventInContext } from '../../store/diagnosis.ts';
 import type { EventLog, HandledEvent, StatementOrigin } from './events.ts';
 import { CallCounter } from './handlers.ts';
 import { type SimulateOptions, type SimulatedRun, simulate } from './simulate.ts';
@@ -19,7 +19,7 @@ export async function witnessEvent(
   log: EventLog,
   testbed: Testbed,
   onStart: SimulateOptions['onStart'],
-): Promise<Sighting | undefined> {
+): Promise<EventInContext | undefined> {
   const event = log.byTurn.get(turn);
   if (event === undefined) return undefined;
   const causes = listCauseChain(event.cause, log).reverse();
@@ -68,7 +68,7 @@ class EventDescriber {
   }
 
   /** Where the debugger can stop to show the sending of the event's statement. Undefined if there is no statement. */
-  locateSending(event: HandledEvent): Sighting['sent'] {
+  locateSending(event: HandledEvent): EventInContext['sent'] {
     const sender = this.#findSender(event);
     const origin: Omit<StatementOrigin, 'frame'> | undefined =
       sender === undefined ? event.sent : { node: sender.node, time: sender.time, cause: sender };

@@ -8,7 +8,7 @@
 import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import { type Scenario, hasOperationsWithNodes } from '../../repro/run/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
-import { byName } from '../../simulator/late.ts';
+import { resolveRuleTypes } from '../../simulator/late.ts';
 import { isImplicit } from '../evaluate/recorded.ts';
 import type { ShrinkSession } from './session.ts';
 import { withLateRules } from './simplify/settings.ts';
@@ -23,7 +23,7 @@ export async function listLateMessages(session: ShrinkSession): Promise<void> {
   const { scenario, outcome } = session.best;
   const { messageTypes } = outcome;
   if (messageTypes === undefined) return;
-  const rulesWithNames = (scenario.settings.late ?? []).map((rule) => byName(rule, messageTypes));
+  const rulesWithNames = (scenario.settings.late ?? []).map((rule) => resolveRuleTypes(rule, messageTypes));
   await offer(session, withLateRules(scenario, rulesWithNames));
 }
 

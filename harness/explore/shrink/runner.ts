@@ -50,7 +50,11 @@ export function hashScenario(scenario: Scenario): string {
 }
 
 /** Replaces the evidence by the guesses that it suggests. Runs are kept, and their histories would fill the memory. */
-export function toRun(scenario: Scenario, { evidence, ...outcome }: TryOutcome, runtime: Runtime): Run {
+export function toRunWithGuesses(
+  scenario: Scenario,
+  { evidence, ...outcome }: TryOutcome,
+  runtime: Runtime,
+): Run {
   if (evidence === undefined) return { scenario, outcome, guesses: [] };
   const clues = readClues(scenario, evidence);
   // A repetition on real nodes may be faster, and must not go on to steps that this run has never taken.
@@ -94,7 +98,7 @@ export class Runner {
   /** Unlike a candidate, the original scenario must be able to run. So this method rejects if the evaluator does. */
   async runOriginal(scenario: Scenario): Promise<Run> {
     const options = { ...this.#chooseOptions(scenario), needsFreshCluster: true };
-    const run = toRun(scenario, await this.#evaluator.evaluate(scenario, options), this.#runtime);
+    const run = toRunWithGuesses(scenario, await this.#evaluator.evaluate(scenario, options), this.#runtime);
     this.#runs.set(hashScenario(scenario), [Promise.resolve(run)]);
     return run;
   }
@@ -140,7 +144,7 @@ export class Runner {
     // Data of earlier tries may have caused the failure, so only a failure on a fresh cluster counts.
     if (outcome.isShared === true && outcome.failure?.kind === this.#failedChecker)
       outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, 'candidate');
-    return toRun(scenario, outcome, this.#runtime);
+    return toRunWithGuesses(scenario, outcome, this.#runtime);
   }
 
   /** Never rejects. On a real cluster, a failure of the harness says nothing about the scenario, so it is run again. */

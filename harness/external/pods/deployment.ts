@@ -34,7 +34,7 @@ import { type FileCalls, traceContainers } from '../strace/file-calls.ts';
 import type { AgentConfig } from './agent/agent-main.ts';
 import { locateAssertions } from './assertions.ts';
 import { Holder, namesOf } from './holder.ts';
-import { awaitTurn } from './host-ports.ts';
+import { lockResources } from './host-ports.ts';
 import { ensureUserImage } from './image.ts';
 import { launchInOrder, settle, type LaunchOptions } from './launch-order.ts';
 import { findDataVolume } from './mounts.ts';
@@ -178,7 +178,7 @@ export class Pods implements Deployment {
         this.#upgradeImages.set(id, await ensureUserImage(engine, upgradeImage, { progress, signal }));
       images.set(id, await ensureUserImage(engine, image, { progress, signal }));
     });
-    this.#releaseExclusiveResources = await awaitTurn(this.#exclusiveResources, {
+    this.#releaseExclusiveResources = await lockResources(this.#exclusiveResources, {
       progress,
       signal: stopped,
     });

@@ -18,7 +18,7 @@ interface Owner {
  * Writes the files. The container's user becomes their owner unless `permissions` name one, and the owner of any new
  * parent directories and of the data directory with its `initialData`. Other directories stay as they are.
  */
-export async function furnish(
+export async function writeContainerFiles(
   container: Container,
   { files = {}, permissions }: ContainerSpec,
   data?: string,

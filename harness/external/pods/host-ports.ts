@@ -26,7 +26,7 @@ const listLocalAddresses = (): string[] =>
  * Waits until no other test of this user has any of these resources, such as `port 9092`. The runs of a suite share a
  * file, and run at the same time. The returned function releases them.
  */
-export async function awaitTurn(
+export async function lockResources(
   resources: readonly string[],
   { progress, signal }: BuildWatch,
 ): Promise<() => void> {

@@ -13,7 +13,7 @@ import { SDK_OUTPUT } from '../assertions/file.ts';
 import { locateAssertions, mountAssertions } from './assertions.ts';
 import { copyData } from './collect.ts';
 import { copyInto, isFile } from './copy.ts';
-import { furnish } from './files.ts';
+import { writeContainerFiles } from './files.ts';
 import type { Holder } from './holder.ts';
 import { listMounts } from './mounts.ts';
 import { Program, type ProgramOptions } from './program.ts';
@@ -52,7 +52,7 @@ export class Pod {
         if (!isFile(mount.source)) filledVolumes.add(mount.name);
         await container.askPatiently(`copy ${mount.source} into`, (made) => copyInto(made, mount));
       }
-      await furnish(container, inside, spec.data, spec.initialData);
+      await writeContainerFiles(container, inside, spec.data, spec.initialData);
       return new Pod(plan, container);
     } catch (error) {
       throw explainRefusal(error, plan);

@@ -6,7 +6,7 @@ import type { EngineRun } from '../../platform/engine-run.ts';
 import { SDK_OUTPUT } from '../assertions/file.ts';
 import type { Site } from '../deployment.ts';
 import { locateAssertions } from '../pods/assertions.ts';
-import { furnish, readText } from '../pods/files.ts';
+import { writeContainerFiles, readText } from '../pods/files.ts';
 import { addressesAt } from '../pods/holder.ts';
 import { describeContainer, explainRefusal } from '../pods/pod.ts';
 import { CONFIG, containerOf } from '../pods/service.ts';
@@ -57,7 +57,7 @@ export class ContainerNode extends ContainerMember {
         files: { ...inside.files, [sdkFile]: '' },
         permissions: { [sdkFile]: { mode: 0o666 } },
       };
-      await furnish(container, files, spec.data, spec.initialData);
+      await writeContainerFiles(container, files, spec.data, spec.initialData);
       const source = async (): Promise<string[]> => (await readText(container, sdkFile)).split('\n');
       this.watch(container, { source, isPolled: false });
     } catch (error) {

@@ -10,7 +10,7 @@ import { LocalNode } from '../../platform/process/local-node.ts';
 import type { RunMarks } from '../../platform/process/marks.ts';
 import { NodeDirectory } from '../../platform/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../platform/process/node-process.ts';
-import { type LocalUser, handOver } from '../../platform/process/user.ts';
+import { type LocalUser, chownRecursively } from '../../platform/process/user.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -90,7 +90,7 @@ export class ServiceNode extends LocalNode {
     if (user !== undefined)
       for (const directory of [this.config, this.disk.path]) {
         this.#marks.openPathTo(directory);
-        handOver(directory, user);
+        chownRecursively(directory, user);
       }
     const assertions = new AssertionFile(join(this.config, '.assertions.jsonl'));
     const env = {

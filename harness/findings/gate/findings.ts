@@ -27,7 +27,7 @@ export interface FailedRuns extends Pick<GateFinding, 'failure' | 'status' | 'bl
 }
 
 /** The failure by which a failed run is grouped, and the run's status before it is tried on the base commit. */
-export function leadOf(
+export function findLeadingFailure(
   rules: Rules,
   run: RunFacts & Pick<RunLine, 'failures'>,
 ): Pick<GateFinding, 'failure' | 'status'> {
@@ -41,7 +41,7 @@ export function leadOf(
     return { failure: catching ?? first, status: catching === undefined ? 'failed' : 'caught' };
   }
   const unexcused =
-    failures.find((failure) => isKept(rules.entries[entry], readFinding(run, failure))) ??
+    failures.find((failure) => isRegressionFailure(rules.entries[entry], readFinding(run, failure))) ??
     failures.find((failure) => findExcuse(rules, run, failure) === undefined);
   if (unexcused !== undefined) return { failure: unexcused, status: 'failed' };
   return { failure: first, status: failures.length > 0 ? 'known' : 'failed' };
@@ -66,7 +66,7 @@ function isExpected(finding: Finding, caughtBy: string | undefined, { faultKinds
 
 function findExcuse(rules: Rules, run: RunFacts, failure: string): KnownFailure | undefined {
   const finding = readFinding(run, failure);
-  return isKept(rules.entries[run.entry], finding) ? undefined : findKnown(rules, run, finding);
+  return isRegressionFailure(rules.entries[run.entry], finding) ? undefined : findKnown(rules, run, finding);
 }
 
 function findKnown({ known }: Rules, run: RunFacts, finding: Finding): KnownFailure | undefined {
@@ -77,7 +77,7 @@ function findKnown({ known }: Rules, run: RunFacts, finding: Finding): KnownFail
 }
 
 /** Whether this may be the failure that a regression guards against, which no known failure can excuse. */
-export function isKept({ kind, kept }: JournalEntry, { key }: Finding): boolean {
+export function isRegressionFailure({ kind, kept }: JournalEntry, { key }: Finding): boolean {
   // The regression may have stored its failure with fewer details.
   const keys = [key, withoutPlace(key), { check: key.check }];
   return kind === 'regression' && (kept === undefined || keys.map(formatFailure).includes(kept.failure));
@@ -113,7 +113,7 @@ function explainUnexcused(rules: Rules, run: RunFacts, finding: Finding): string
       ? ''
       : `knownFailures has "${withOtherFaults}", but these runs did not have those faults.`;
   }
-  return isKept(rules.entries[run.entry], finding)
+  return isRegressionFailure(rules.entries[run.entry], finding)
     ? 'knownFailures does not excuse the failure of a regression. Fix the bug, or remove the file.'
     : 'The name in knownFailures matches several different failures. Use the full name, with its message in brackets.';
 }
@@ -127,7 +127,7 @@ export function groupFailures(
   const failed = runs
     .filter(({ valid }) => valid === false)
     .flatMap(createSplitter(lines))
-    .map((run) => ({ run, ...leadOf(rules, run) }));
+    .map((run) => ({ run, ...findLeadingFailure(rules, run) }));
   const groups = Map.groupBy(
     failed,
     ({ run, failure, status }) => `${run.entry} ${status} ${run.finding?.name ?? failure}`,
@@ -188,7 +188,7 @@ export function applyShares(group: FailedRuns, allShares: readonly JudgedShare[]
 }
 
 /** The command that makes the entry's run with this seed again. The neighbours of a regression have none. */
-export function commandFor({ command, kind, kept }: JournalEntry, seed: string): string | undefined {
+export function formatRunCommand({ command, kind, kept }: JournalEntry, seed: string): string | undefined {
   if (kept !== undefined && seed !== kept.seed) return undefined;
   if (command === undefined || kind === 'regression') return command;
   // The stored command ends with the flag that takes the seed. Only a search has `--seeds`.

@@ -12,7 +12,7 @@ import { type Finding, groupByCause } from '../finding.ts';
 import { parseName } from '../key.ts';
 import { groupSymptoms } from '../search/group.ts';
 import { findTriggersForName } from '../search/join.ts';
-import { type FailedRuns, type Rules, commandFor } from './findings.ts';
+import { type FailedRuns, type Rules, formatRunCommand } from './findings.ts';
 import type { JudgedShare } from './known-shares.ts';
 import { type RunPart, describeFailure, rankRepro, readFinding } from './split-runs.ts';
 
@@ -177,7 +177,7 @@ function describeExample(
 ): Pick<GateFinding, 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
   const { seed } = run;
   const directory = stored?.directory ?? run.directory;
-  const entryCommand = commandFor(entry, seed);
+  const entryCommand = formatRunCommand(entry, seed);
   if (directory === undefined) return { seed, command: entryCommand };
 
   const pathTo = (name: string): string => fromHere(join(store, directory, name));

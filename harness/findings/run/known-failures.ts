@@ -11,7 +11,12 @@ import type { Checker, Problem } from '../../history/checker.ts';
 import { failureName } from '../../history/failure-name.ts';
 import { isKnownFailure } from '../finding.ts';
 import type { History } from '../../history/operation.ts';
-import { type CheckResult, type FaultRecord, confirmedKinds, namedFailures } from '../../store/results.ts';
+import {
+  type CheckResult,
+  type FaultRecord,
+  confirmedKinds,
+  nameFailuresOfCheck,
+} from '../../store/results.ts';
 import { isPrefixClosed } from '../../run/checks/online-checks.ts';
 import { BlamedReads } from './blamed-reads.ts';
 import type { RecordedRun } from '../../run/checks/recorded-run.ts';
@@ -71,6 +76,7 @@ export function hasOnlyKnownFailures(
 ): boolean {
   const faultKinds = confirmedKinds(faults);
   return (
-    check.valid === false && namedFailures(check).every((name) => isKnownFailure(known, name, faultKinds))
+    check.valid === false &&
+    nameFailuresOfCheck(check).every((name) => isKnownFailure(known, name, faultKinds))
   );
 }

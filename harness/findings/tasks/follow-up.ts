@@ -4,7 +4,7 @@
  */
 import type { SearchFinding, SearchSymptom } from '../../../reports/index.ts';
 import { listFailureNames } from '../../explore/evaluate/evaluate.ts';
-import { symptomsOf } from '../../store/results.ts';
+import { findSymptoms } from '../../store/results.ts';
 import { type FollowedUp, followUp } from '../../tasks/failure/follow-up.ts';
 import type { ShrunkFailure } from '../../tasks/failure/shrink.ts';
 import type { StoredFailure } from '../../tasks/failure/store.ts';
@@ -91,7 +91,7 @@ function describeFollowed(
     ...summarizeFailure(failure, context.runtime),
     seed: symptom.witness.seed,
     after: symptom.witness.after,
-    names: record && symptomsOf(record.results)?.names,
+    names: record && findSymptoms(record.results)?.names,
   };
   return {
     ...withoutWitness(symptom),

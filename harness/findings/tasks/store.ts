@@ -10,7 +10,7 @@ import { failureName } from '../../history/failure-name.ts';
 import { createRun } from '../../run/new-run.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import { loadRun } from '../../store/load.ts';
-import { findDecidingCheck, namedFailures } from '../../store/results.ts';
+import { findDecidingCheck, nameFailuresOfCheck } from '../../store/results.ts';
 import {
   type FailureContext,
   type StoredFailure,
@@ -105,7 +105,7 @@ async function copyRun(from: string, name: string, { store, testbed }: StoreCont
   cpSync(from, directory, { recursive: true, filter: (path) => basename(path) !== 'data' });
   const toFront = <T>(items: readonly T[], isWanted: (item: T) => boolean): T[] =>
     items.toSorted((a, b) => Number(isWanted(b)) - Number(isWanted(a)));
-  const checks = toFront(record.results.checks, (check) => namedFailures(check).includes(name)).map(
+  const checks = toFront(record.results.checks, (check) => nameFailuresOfCheck(check).includes(name)).map(
     (check) => ({
       ...check,
       problems: toFront(check.problems, (problem) => failureName(check.checker, problem) === name),

@@ -10,7 +10,7 @@ import type { Layout } from './fields/layout.ts';
 import { Ties } from './fields/ties.ts';
 import { Times } from './fields/times.ts';
 import { Translation, type TranslationOptions } from './fields/translation.ts';
-import { EntryFields, isTransaction, withoutAnswers, type Entry } from './fields/entry-fields.ts';
+import { EntryFields, isTransaction, withoutReadValues, type Entry } from './fields/entry-fields.ts';
 import { splitTuples, TupleSearch, type FormatOptions } from './independent.ts';
 import { isClient, type Draft, type Operation } from '../operation.ts';
 import {
@@ -348,7 +348,7 @@ export class HistoryBuilder {
       const remedy = 'remove the completions at the start of the file that have no invocation';
       throw this.source.malformed(line, `expected completions only, as in the earlier entries; or ${remedy}`);
     }
-    this.#append({ ...completion, type: 'invoke', value: withoutAnswers(completion.value) }, line);
+    this.#append({ ...completion, type: 'invoke', value: withoutReadValues(completion.value) }, line);
     completion.index += 1;
   }
 

@@ -64,7 +64,7 @@ export class FunctionRunner {
       // A promise that rejects later would end the node.
       if (result instanceof Promise) result.catch(() => undefined);
       if (!isData(result)) throw new TypeError(`'${name}' must return { value, blocks? }, and not a promise`);
-      return { kind: 'returned', ...copyOf(result) };
+      return { kind: 'returned', ...copyFunctionData(result) };
     } catch (error) {
       const type = error instanceof Error ? `${error.name}: ` : '';
       return { kind: 'threw', error: `threw ${type}${messageOf(error)}`, steps: steps[0] };
@@ -73,7 +73,7 @@ export class FunctionRunner {
 }
 
 /** Copies the data, and gives each block its own buffer. */
-export function copyOf({ value, blocks = [] }: FunctionData): {
+export function copyFunctionData({ value, blocks = [] }: FunctionData): {
   readonly value: FunctionData['value'];
   readonly blocks: readonly Uint8Array<ArrayBuffer>[];
 } {

@@ -6,7 +6,7 @@
 import { oneAtATime } from '../../base/settle.ts';
 import { insideThread, startThread, type Thread } from '../../base/threads/thread.ts';
 import type { Logged } from '../assertions.ts';
-import { copyOf, FunctionRunner, type FunctionCall } from './function-runner.ts';
+import { copyFunctionData, FunctionRunner, type FunctionCall } from './function-runner.ts';
 import type { FunctionData, FunctionOutcome, NodeFunctions, NodeProgram } from '../program.ts';
 
 /** The thread's share of the node's memory. The rest is for Node.js, the main thread, and buffers. */
@@ -33,7 +33,7 @@ export class FunctionThread implements NodeFunctions {
   }
 
   run(name: string, given: FunctionData, deadlineMs: number): Promise<FunctionOutcome> {
-    const input = copyOf(given);
+    const input = copyFunctionData(given);
     const call = (settle: (outcome: FunctionOutcome) => void): void => {
       this.#settle = settle;
       this.#progress.fill(0);

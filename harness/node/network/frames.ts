@@ -76,7 +76,7 @@ export function requireFitting(size: number): void {
     throw new RangeError(`a message of ${length} bytes exceeds ${FRAME_BYTES_MAX}`);
 }
 
-export function kindOf(frame: Buffer): number {
+export function readFrameKind(frame: Buffer): number {
   return frame.readUInt8(OFFSET.kind);
 }
 
@@ -85,7 +85,7 @@ export function decodeFrame(frame: Buffer): Frame {
   const checked = frame.subarray(OFFSET.kind);
   if (crc32(checked) !== frame.readUInt32BE(OFFSET.checksum))
     throw new DamagedFrame(`a frame of ${frame.length} bytes is not what was sent: its checksum is wrong`);
-  const kind = kindOf(frame);
+  const kind = readFrameKind(frame);
   const separator = frame.indexOf(0, OFFSET.body);
   const textEnd = separator < 0 ? frame.length : separator;
   const body = JSON.parse(frame.toString('utf8', OFFSET.body, textEnd)) as Json;
@@ -95,7 +95,7 @@ export function decodeFrame(frame: Buffer): Frame {
 }
 
 /** A copy of a complete frame with one bit of the body flipped. `place`, in [0, 1), selects the bit. */
-export function damaged(frame: Buffer, place: number): Buffer {
+export function flipBodyBit(frame: Buffer, place: number): Buffer {
   const copy = Buffer.from(frame);
   const bit = Math.floor(place * 8 * (frame.length - OFFSET.body));
   const at = OFFSET.body + (bit >> 3);
@@ -111,7 +111,7 @@ export class FrameSplitter {
   #buffered = 0;
   #neededBytes = LENGTH_FIELD_BYTES;
 
-  /** Returns the frames that this piece completes, in one buffer (see `framesIn`). Throws for an invalid length. */
+  /** Returns the frames that this piece completes, in one buffer (see `splitFrames`). Throws for an invalid length. */
   push(chunk: Buffer): Buffer {
     this.#chunks.push(chunk);
     this.#buffered += chunk.length;
@@ -147,7 +147,7 @@ export class FrameSplitter {
   }
 }
 
-export function framesIn(bytes: Buffer): Buffer[] {
+export function splitFrames(bytes: Buffer): Buffer[] {
   const frames: Buffer[] = [];
   for (let at = 0; at < bytes.length;) {
     const end = at + measureFrame(bytes, at);

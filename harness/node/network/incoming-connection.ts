@@ -12,7 +12,7 @@ import {
   decodeFrame,
   encodeFrame,
   FRAME,
-  framesIn,
+  splitFrames,
   FrameSplitter,
   type Frame,
 } from './frames.ts';
@@ -68,7 +68,7 @@ export function readConnection(socket: Socket, events: IncomingEvents): void {
   };
 
   socket.on('data', (chunk: Buffer) => {
-    const frames = catchParseError(() => framesIn(splitter.push(chunk)));
+    const frames = catchParseError(() => splitFrames(splitter.push(chunk)));
     if (frames instanceof Error) {
       refuse(frames);
       return;

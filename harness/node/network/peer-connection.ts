@@ -8,7 +8,7 @@ import { performance } from 'node:perf_hooks';
 import { isJsonObject } from '../../base/json.ts';
 import type { Address } from '../config.ts';
 import type { ConnectionEnd } from './connections.ts';
-import { decodeFrame, FRAME, framesIn, FrameSplitter } from './frames.ts';
+import { decodeFrame, FRAME, splitFrames, FrameSplitter } from './frames.ts';
 
 const CONNECT_TIMEOUT_MS = 500;
 
@@ -112,7 +112,7 @@ export class PeerConnection {
 
   #lastAcknowledged(chunk: Buffer): number {
     try {
-      const frames = framesIn(this.#splitter.push(chunk)).map(decodeFrame);
+      const frames = splitFrames(this.#splitter.push(chunk)).map(decodeFrame);
       const body = frames.findLast(({ kind }) => kind === FRAME.ack)?.body;
       return isJsonObject(body) && typeof body['bytes'] === 'number' ? body['bytes'] : 0;
     } catch {

@@ -94,7 +94,7 @@ export function buildImage(
     const buildargs = { ...readProxyArguments(engine.address), ...options.buildargs };
     const request = { ...options, ...sessionOptions, buildargs, forcerm: true, abortSignal: signal };
     try {
-      await finish(docker, await docker.buildImage(context, request), isBuildKit);
+      await waitForProgressEnd(docker, await docker.buildImage(context, request), isBuildKit);
     } finally {
       session?.close();
     }
@@ -117,7 +117,11 @@ interface ReportLine {
 }
 
 /** Waits for the end of a request that reports its progress. Errors arrive as lines of the report, too. */
-export function finish(docker: Docker, report: NodeJS.ReadableStream, isBuildKit = false): Promise<void> {
+export function waitForProgressEnd(
+  docker: Docker,
+  report: NodeJS.ReadableStream,
+  isBuildKit = false,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     (docker as Docker & ProgressFollower).followProgress(report, (error, lines) => {
       const failure =

@@ -2,7 +2,7 @@
 import type Docker from 'dockerode';
 import { UsageError } from '../../base/errors.ts';
 import { type DockerEngine, isRefusal } from '../docker/engine.ts';
-import { BuildError, type BuildWatch, finish, withProgress } from './build.ts';
+import { BuildError, type BuildWatch, waitForProgressEnd, withProgress } from './build.ts';
 
 const PULL_TIMEOUT_MS = 30 * 60_000;
 
@@ -25,7 +25,7 @@ export async function pullImage(engine: DockerEngine, name: string, watch: Build
   const authconfig = await findLogin(engine, findRegistry(name)).catch(() => undefined);
   const pull = (): Promise<void> =>
     engine.within(PULL_TIMEOUT_MS, watch.signal).ask(`pull ${what}`, async (docker) => {
-      await finish(docker, await docker.pull(name, { authconfig, abortSignal: watch.signal }));
+      await waitForProgressEnd(docker, await docker.pull(name, { authconfig, abortSignal: watch.signal }));
     });
   try {
     watch.progress(`image ${name} pulled in ${await withProgress(`pulling ${what}`, watch, pull)}`);

@@ -12,7 +12,7 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { lastLines } from '../../cluster/not-started.ts';
 import { findOnPath } from '../executable.ts';
 import { isAlive, ownMark } from '../owner.ts';
-import { BUILD_TIMEOUT_MS, buildImage, packDockerfile, finish } from './build.ts';
+import { BUILD_TIMEOUT_MS, buildImage, packDockerfile, waitForProgressEnd } from './build.ts';
 import { runCommand } from '../run-command.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { FAKETIME_PACKAGE } from './faketime.ts';
@@ -92,7 +92,7 @@ const bootstrap: Recipe = {
       // Podman 4 ignores the parameter `tag`.
       const options = { repo: `${repository}:${tag}`, changes: `LABEL ${LABEL.image}=${hash}` };
       await engine.within(BUILD_TIMEOUT_MS, signal).ask('import the base image', async (docker) => {
-        await finish(docker, await docker.importImage(createReadStream(rootfs), options));
+        await waitForProgressEnd(docker, await docker.importImage(createReadStream(rootfs), options));
       });
     } finally {
       rmSync(directory, { recursive: true, force: true });

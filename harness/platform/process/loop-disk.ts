@@ -176,7 +176,7 @@ export function loopDiskObstacle(): string | undefined {
 }
 
 /** The reason and the remedy, for an error of the constructor of `LoopDisk`. */
-export function whyUnmade(error: unknown): string {
+export function explainLoopDiskFailure(error: unknown): string {
   const [reason] = ((error as { stderr?: string | null }).stderr ?? messageOf(error)).split('\n');
   return `a loop device could not be mounted (${reason}): ${MAY_MOUNT}`;
 }
@@ -191,7 +191,7 @@ export function tryLoopDisk(): string | undefined {
     new LoopDisk(marks.privateDirectory(), LOOP_MIB_MIN);
     return undefined;
   } catch (error) {
-    return whyUnmade(error);
+    return explainLoopDiskFailure(error);
   } finally {
     marks?.remove();
   }

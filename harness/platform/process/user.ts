@@ -23,11 +23,11 @@ export function findLocalUser(names: string | undefined): LocalUser | undefined 
 }
 
 /** Makes the user the owner of a directory and of all that is in it. Follows no links. */
-export function handOver(directory: string, user: LocalUser): void {
+export function chownRecursively(directory: string, user: LocalUser): void {
   lchownSync(directory, user.uid, user.gid);
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     const path = join(directory, entry.name);
-    if (entry.isDirectory()) handOver(path, user);
+    if (entry.isDirectory()) chownRecursively(path, user);
     else lchownSync(path, user.uid, user.gid);
   }
 }

@@ -165,7 +165,7 @@ const SLOW_STORAGE: Finding = {
   status: 'limited',
   detail: 'the storage driver vfs copies the whole image for each container',
   cost: 'containers start slowly, and requests to the engine may time out',
-  remedy: 'use the driver overlay (docs/reference/podman.md#without-root)',
+  remedy: 'use the driver overlay (docs/reference/docker.md#without-root)',
 };
 
 type EngineInfo = Record<string, unknown>;

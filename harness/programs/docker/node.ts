@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
-import { mistakeInLog, lastLines } from '../../cluster/not-started.ts';
+import { findMistakeInLog, lastLines } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { hideInLines } from '../../base/secrets/hide.ts';
@@ -327,7 +327,7 @@ export class DockerNode {
   async #quoteLog(): Promise<string> {
     if (this.container === undefined) return 'Docker did not create the container of the node.';
     const log = await this.log();
-    const mistake = this.#incarnation === 1 ? mistakeInLog(this.#options.id, log) : undefined;
+    const mistake = this.#incarnation === 1 ? findMistakeInLog(this.#options.id, log) : undefined;
     if (mistake !== undefined) throw mistake;
     const lines = lastLines(log, LOG_LINES_SHOWN);
     return lines === '' ? 'The node logged nothing.' : `The last lines of its log:\n${lines}`;

@@ -15,7 +15,7 @@ import { problemSentence } from '../../history/problem-kind.ts';
 import { COMPLETE_RUN } from '../../run/checks/requirements.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import { loadRun } from '../../store/load.ts';
-import { type CheckResult, namedFailures } from '../../store/results.ts';
+import { type CheckResult, nameFailuresOfCheck } from '../../store/results.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import type { RunLine } from '../../suite/journal.ts';
 
@@ -55,7 +55,7 @@ export async function readFailure(directory: string): Promise<Pick<RunLine, 'fin
 function collectFindings(checks: readonly CheckResult[], races: readonly Race[]): JournalFindings {
   const findings: JournalFindings = {};
   for (const check of checks.filter(({ valid }) => valid === false))
-    for (const [index, name] of namedFailures(check).entries()) {
+    for (const [index, name] of nameFailuresOfCheck(check).entries()) {
       const problem = check.problems.at(index);
       const race = races.find(({ key }) => formatName(key) === name);
       const pairs = race?.pairs.slice(0, PAIRS_PER_FINDING_MAX) ?? [];

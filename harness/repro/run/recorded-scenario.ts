@@ -13,7 +13,7 @@ import { findFailedStart } from '../../history/external/startup.ts';
 import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import { PROGRESS, PROGRESS_STOP } from '../../history/progress.ts';
-import { findAudit, waitsIn } from '../../history/recovery.ts';
+import { findAudit, listRecoveryWaits } from '../../history/recovery.ts';
 import { type ScheduledFault, groupSteps } from '../../run/script/schedule.ts';
 import { listRecordedOperations } from '../../run/operations.ts';
 import { type Scenario, withoutAudit, withoutGenerator } from './scenario.ts';
@@ -25,7 +25,7 @@ export function toRealReplay(scenario: Scenario, history: History): Scenario {
   // Only the faults that never began are dropped.
   if (scenario.steps !== undefined) return withoutFaultsAfter(Infinity, scenario, history);
   // A run that never recovered keeps its generator, because a list would end before the wait for recovery does.
-  const hasNeverRecovered = waitsIn(history).some(({ value }) => value.stuck !== undefined);
+  const hasNeverRecovered = listRecoveryWaits(history).some(({ value }) => value.stuck !== undefined);
   return hasNeverRecovered ? scenario : withRecordedOperations(scenario, history);
 }
 
@@ -86,7 +86,7 @@ function mayWait({ steps, recoveryLimitMs = 0, faults }: Scenario): boolean {
 
 /** The time just after the workload's ordinary operations ended in the history. */
 function findEndOfWorkloadNs(scenario: Scenario, history: History): number {
-  const lastWait = waitsIn(history).at(-1);
+  const lastWait = listRecoveryWaits(history).at(-1);
   const hasBegunFaults = listRequestedFaults(history).some(({ family }) => family !== PROGRESS);
   // A run in steps has no planned end.
   const plannedNs = scenario.steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS : 0;

@@ -29,7 +29,7 @@ import { formatKeptSize } from '../../tasks/failure/messages.ts';
 import { shrinkRepeated } from './shrink-stored.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { listRegressionRequirements, expectFailure } from './regression.ts';
-import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
+import { type Shown, type Symptoms, findSymptoms } from '../../store/results.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
 export interface KeepOptions {
@@ -198,7 +198,7 @@ async function shrinkIfSimulated(
   const { failure } = toRepro(stored);
   const run = stored.smaller ?? stored;
   const given = toRepro(run);
-  const symptoms = stored.results && symptomsOf(stored.results);
+  const symptoms = stored.results && findSymptoms(stored.results);
   // The stored results describe the run before shrinking, so `shown` is undefined if `run` is the smaller one.
   const asRecorded = withEvidence(given, { symptoms, shown: run.results?.shown });
   const runtime = run.runtime ?? defaultReplayRuntime(run, testbed);

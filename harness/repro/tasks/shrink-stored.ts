@@ -15,7 +15,7 @@ import { type StoredRun, readStoredRun } from '../run/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime } from '../run/replay.ts';
 import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
 import { readOutcome } from '../../explore/shrink/read-run.ts';
-import { type TryOutcome, toRun } from '../../explore/shrink/runner.ts';
+import { type TryOutcome, toRunWithGuesses } from '../../explore/shrink/runner.ts';
 import { NotRepeated } from '../../explore/shrink/shrink.ts';
 import { slowDownForRealNodes } from './slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
@@ -209,7 +209,7 @@ export async function shrinkRepeated(
     runtime: simulator,
     budgetMs: hasGuestBudget ? GUEST_SHRINK_MS : duration('--budget', budget ?? SHRINK_BUDGET.simulated),
     now: budget === undefined ? createLoadAdjustedClock(context.evaluator) : undefined,
-    stored: outcome.evidence ? toRun(scenario, outcome, simulator) : runWithGuesses,
+    stored: outcome.evidence ? toRunWithGuesses(scenario, outcome, simulator) : runWithGuesses,
   });
 }
 

@@ -7,7 +7,7 @@ import { NANOS_PER_MS, type Time, formatDuration } from '../../base/time.ts';
 import { formatCount } from '../../base/words.ts';
 import { type BackgroundEvent, DRAINED } from '../../history/external/background.ts';
 import type { Recorder } from '../../history/recorder.ts';
-import { waitsIn } from '../../history/recovery.ts';
+import { listRecoveryWaits } from '../../history/recovery.ts';
 import type { Background, Workload } from '../target/workload.ts';
 
 /** The time between two counts of the backlog. Each count reads the history. */
@@ -34,7 +34,7 @@ export async function awaitBacklog(options: BacklogOptions, signal: AbortSignal)
   if (backlog === undefined) return;
   const history = recorder.operations;
   // If the system has not recovered, the run has failed already, and another wait would only cost time.
-  if (waitsIn(history).some(({ value }) => value.stuck !== undefined)) return;
+  if (listRecoveryWaits(history).some(({ value }) => value.stuck !== undefined)) return;
 
   let smallestCount = Infinity;
   let shrankNs = time.now();

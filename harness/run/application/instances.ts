@@ -12,7 +12,13 @@ import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Application } from '../../cluster/application.ts';
 import { type Holding, MILD_FAULTS, roleOf } from '../../history/external/background.ts';
 import type { AllowedErrors } from '../../history/checker.ts';
-import { type Ending, USUAL_ERRORS, findAllowedShare, isRefusal, refusalKind } from '../../history/errors.ts';
+import {
+  type Ending,
+  DEFAULT_ALLOWED_ERRORS,
+  findAllowedShare,
+  isRefusal,
+  refusalKind,
+} from '../../history/errors.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Lag } from '../../history/recovery.ts';
 import type { ServiceRecord } from '../../history/service/record.ts';
@@ -119,7 +125,7 @@ export class Instances {
       ({ invoke, workedNs }) => invoke.time >= sinceNs && workedNs >= sinceNs,
     );
     const errors = attempts.filter(({ works }) => !works);
-    const allowedShare = Math.max(USUAL_ERRORS.own, findAllowedShare(this.#allowedErrors, f) ?? 0);
+    const allowedShare = Math.max(DEFAULT_ALLOWED_ERRORS.own, findAllowedShare(this.#allowedErrors, f) ?? 0);
     const isHigh = errors.length >= ERRORS_MIN && errors.length > allowedShare * attempts.length;
     const isRecent = errors.some(({ completion }) => nowNs - completion.time < this.#recentNs);
     return isHigh && isRecent ? { errors: errors.length, attempts: attempts.length } : undefined;

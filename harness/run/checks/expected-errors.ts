@@ -7,7 +7,7 @@ import { SILENT_EXIT } from '../../programs/silent-exit.ts';
 import type { CheckContext, LogEntry } from '../../history/checker.ts';
 import { canonical } from '../../base/json.ts';
 import type { FaultRecord } from '../../store/results.ts';
-import { tellsOfFullDisk } from '../../history/recorder.ts';
+import { mentionsFullDisk } from '../../history/recorder.ts';
 
 /** A fault that allows any error lists this text, which is part of every message. */
 const ANY_ERROR = '';
@@ -18,7 +18,7 @@ export function downgradeExpectedErrors(
   faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[] = [],
   harnessProblems: readonly { readonly explanation: string }[] = [],
 ): CheckContext['logs'] {
-  const wasDiskFull = harnessProblems.some(({ explanation }) => tellsOfFullDisk(explanation));
+  const wasDiskFull = harnessProblems.some(({ explanation }) => mentionsFullDisk(explanation));
   return Object.fromEntries(
     Object.entries(logs).map(([node, log]) => {
       const expectedTexts = faults.flatMap(({ nodes, errors = [] }) => (nodes.includes(node) ? errors : []));

@@ -9,7 +9,7 @@
  * - Nothing succeeded after the first fault began.
  */
 import type { History } from '../../history/operation.ts';
-import { waitsIn } from '../../history/recovery.ts';
+import { listRecoveryWaits } from '../../history/recovery.ts';
 import { countSuccesses, listDividingFaults, sumSuccesses } from '../../history/service/phases.ts';
 import { ServiceRecord } from '../../history/service/record.ts';
 import {
@@ -45,7 +45,7 @@ export function judgeService(run: ServiceRequest): ServiceJudgement {
   const { plan, history } = run;
   const plannedEndNs = plan.timeLimitMs * NANOS_PER_MS;
   // A run is prolonged while it waits for the system to recover, and each wait records the new limit.
-  const endNs = waitsIn(history).at(-1)?.value.limit ?? plannedEndNs;
+  const endNs = listRecoveryWaits(history).at(-1)?.value.limit ?? plannedEndNs;
   const hadFaults = listDividingFaults(run.faults).length > 0;
   const record = new ServiceRecord(run.mayFail);
   for (const entry of history) record.add(entry);

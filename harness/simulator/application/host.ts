@@ -4,7 +4,7 @@ import type { UsageError } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Cause } from '../event-loop.ts';
-import { type Subject, subjectOf } from '../event-queue.ts';
+import { type Subject, createSubject } from '../event-queue.ts';
 import { runForNobody } from '../guard/blame.ts';
 import type { NetworkHost } from '../builtins/network/handle.ts';
 import { type Host, runOnHost } from '../guard/host.ts';
@@ -46,7 +46,7 @@ export class SimHost implements Host {
     this.tcp?.boot(id);
     this.sent = options.sent;
     this.#options = options;
-    this.#subject = subjectOf(id);
+    this.#subject = createSubject(id);
     this.#startNs = world.now;
     this.random = world.random(`host/${id}/${world.now}`);
     this.momentRandom = world.place(`math/${id}`);

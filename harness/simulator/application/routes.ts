@@ -1,6 +1,6 @@
 /** The routes of TCP segments and datagrams. Faults of links affect only the routes between two different nodes. */
 import { type Link, linkName } from '../../cluster/cluster.ts';
-import { subjectOf } from '../event-queue.ts';
+import { createSubject } from '../event-queue.ts';
 import type { LinkRoute, SimNetwork } from '../network.ts';
 import { type SimSettings, drawMs } from '../options.ts';
 import { EVENT, type World } from '../world.ts';
@@ -33,7 +33,7 @@ export class Routes {
     const { from, to } = link;
     const name = linkName(link);
     return this.#routes.getOrInsertComputed(name, (): Route => {
-      const faultless = { subject: subjectOf(name), ...NO_FAULTS };
+      const faultless = { subject: createSubject(name), ...NO_FAULTS };
       if (from === to) return { ...faultless, kind: EVENT.wait, travelMs: () => LOCAL_MS };
       if (from !== HARNESS && to !== HARNESS) return { kind: EVENT.message, ...this.#network.route(link) };
       const random = this.world.place(`link/${name}`);

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { sum } from '../../base/collections.ts';
-import { waitsIn } from '../../history/recovery.ts';
+import { listRecoveryWaits } from '../../history/recovery.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import { groupSteps } from '../../run/script/schedule.ts';
 import { parseSettings } from '../../simulator/options.ts';
@@ -169,7 +169,7 @@ function createBuilder(clues: Clues, allSteps: readonly Faults[]): (steps: reado
   // Steps whose starts differ by whole periods make the same random choices. A period covers all original steps.
   const periodMs = settings?.periodMs ?? Math.max(timeLimitMs, ...faults.map(({ start }) => start + 1));
   // A run with a recovery limit records a wait for recovery as soon as its steps are over.
-  const endedBeforeClosing = recoveryLimitMs > 0 && waitsIn(history).length === 0;
+  const endedBeforeClosing = recoveryLimitMs > 0 && listRecoveryWaits(history).length === 0;
   const hasStoppedInStep = stopped?.checker === checker && endedBeforeClosing;
   return (steps) => {
     const keepsFirstStep = isSameStep(steps.at(0), allSteps.at(0));

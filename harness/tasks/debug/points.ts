@@ -1,5 +1,5 @@
 /** Chooses the turns of a rehearsed run at which a debugger should stop. */
-import { periodOf, buildScene, timeOf } from '../../../reports/scene.ts';
+import { enclosingPeriod, buildScene, toTestTime } from '../../../reports/scene.ts';
 import { UsageError } from '../../base/errors.ts';
 import { NANOS_PER_MS, NANOS_PER_SECOND, parseDuration } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
@@ -163,8 +163,8 @@ function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   // If the main figure marks several intervals as wrong, they contradict each other once the last of them has begun.
   const figure = figures.at(0);
   const marks = figure?.shape === 'lanes' ? figure.lanes.flatMap((lane) => lane.marks) : [];
-  const wrongStarts = marks.filter(({ look }) => look === 'wrong').map(({ from }) => timeOf(from, run));
-  const [, problemNs] = periodOf(wrongStarts) ?? period ?? [];
+  const wrongStarts = marks.filter(({ look }) => look === 'wrong').map(({ from }) => toTestTime(from, run));
+  const [, problemNs] = enclosingPeriod(wrongStarts) ?? period ?? [];
   if (problemNs === undefined) return atCulprit;
   const atTime = rehearsal.turns
     .filter(

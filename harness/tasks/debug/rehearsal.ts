@@ -6,7 +6,7 @@ import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts'
 import type { Kind } from '../../run/kind.ts';
 import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
 import type { SavedStatement } from '../../history/external/statement.ts';
-import { typeOf } from '../../node/message-type.ts';
+import { readMessageType } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
 import { findClient } from '../../run/drive/find-client.ts';
 import { findWorkload, assertNodeProgram } from '../../run/target/load-target.ts';
@@ -190,7 +190,7 @@ function describeCause(cause: Exclude<TurnCause, { readonly what: 'answer' }>): 
     case 'io':
       return 'resumes';
     case 'message':
-      return `handles a message from ${cause.from} (${typeOf(cause.message)})`;
+      return `handles a message from ${cause.from} (${readMessageType(cause.message)})`;
     case 'request':
       return `handles the request "${cause.path}"`;
   }

@@ -8,7 +8,7 @@ import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/di
 import { isFatal } from '../../explore/evaluate/death.ts';
 import { ClusterEvaluator } from '../../explore/shrink/cluster-evaluator.ts';
 import { readOutcome } from '../../explore/shrink/read-run.ts';
-import { type Run, toRun } from '../../explore/shrink/runner.ts';
+import { type Run, toRunWithGuesses } from '../../explore/shrink/runner.ts';
 import { failsAlike } from '../../explore/shrink/same-failure.ts';
 import { shrink } from '../../explore/shrink/shrink.ts';
 import type { ShrinkProgress } from '../../explore/shrink/session.ts';
@@ -142,7 +142,7 @@ async function readFailedRun(
   if (!failsAlike(outcome, { failure })) return undefined;
   // A real run may have ended before some of its planned faults began. Those are dropped.
   const asRun = runtime.simulates ? scenario : withoutFaultsAfter(Infinity, scenario, record.history);
-  return toRun(asRun, outcome, runtime);
+  return toRunWithGuesses(asRun, outcome, runtime);
 }
 
 async function shrinkOnClusters(found: FoundFailure, session: ShrinkSession): Promise<Diagnosed> {

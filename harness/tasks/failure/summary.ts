@@ -7,7 +7,7 @@ import { describeDecidingEvent, buildGroupStory, buildStory } from '../../../rep
 import { defined } from '../../base/json.ts';
 import { fromHere } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { varietyOf } from '../../history/variety.ts';
+import { listRunVariations } from '../../history/variety.ts';
 import { formatCommand } from '../../repro/run/repro.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { FollowedUp } from './follow-up.ts';
@@ -80,7 +80,7 @@ function listRandomChoices(scenario: Scenario): string[] {
     'late messages': '',
     habit: 'clients ',
   };
-  const variety = varietyOf(scenario);
+  const variety = listRunVariations(scenario);
   return Object.entries(prefixBySubject).flatMap(([subject, prefix]) =>
     variety.filter((choice) => choice.subject === subject).map(({ words }) => prefix + words),
   );

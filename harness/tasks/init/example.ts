@@ -58,7 +58,7 @@ export function createExample(project: string, template: TemplateName, manager: 
     return {
       files: [file, createConfigurationFor(config, appTarget, listApplicationTests(appTarget))],
       packages,
-      sentence: `Fill in each TODO in ${appTarget} (see docs/applications.md), and search for races:`,
+      sentence: `Fill in each TODO in ${appTarget} (see docs/guides/applications.md), and search for races:`,
       command: `races ./${appTarget}`,
     };
   }

@@ -20,13 +20,13 @@ import {
   type Suite,
 } from '../../../reports/suite/suite.ts';
 import { matches } from '../../../reports/suite/runs.ts';
-import { retellFindings, tellFailure } from '../../../reports/suite/telling.ts';
+import { applyDescriptions, describeFailure } from '../../../reports/suite/telling.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { readRepro } from '../../repro/run/repro.ts';
 import { withRepro } from '../../repro/run/run-repro.ts';
 import { countShrunkFaults } from '../../store/fault-count.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { entriesOf, listStore, timeInName } from '../../store/list.ts';
+import { readDirectoryEntries, listStore, timeInName } from '../../store/list.ts';
 import { isRunning, loadOutline, loadRun, type LoadedRun } from '../../store/load.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { readPlan } from '../../store/shapes.ts';
@@ -125,7 +125,7 @@ export class Catalogue {
       const descriptions = await this.#describeFailures(run, names);
       for (const [index, finding] of findings.entries()) described.set(finding, descriptions[index]);
     }
-    return { ...gate, findings: retellFindings(gate.findings, described) };
+    return { ...gate, findings: applyDescriptions(gate.findings, described) };
   }
 
   /**
@@ -209,7 +209,7 @@ export class Catalogue {
       );
     try {
       const record = withoutSecrets(await this.load(run));
-      return failures.map((failure) => tellFailure(record, failure));
+      return failures.map((failure) => describeFailure(record, failure));
     } catch (error) {
       return explainAll(`The cause of the failure cannot be read: ${messageOf(error)}`);
     }
@@ -234,7 +234,7 @@ function readChangeStamp(directory: string): string {
 }
 
 function readFacts(directory: string, served: boolean): Facts {
-  const entries = entriesOf(directory);
+  const entries = readDirectoryEntries(directory);
   const names = entries.map(({ name }) => name);
   const links = entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name);
   requireInside(directory, links);

@@ -15,7 +15,7 @@ import {
 } from '../../../reports/suite/suite.ts';
 import { withVariables } from '../../base/environment.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
-import { commandFor } from '../../findings/gate/findings.ts';
+import { formatRunCommand } from '../../findings/gate/findings.ts';
 import { describeFailure } from '../../findings/gate/split-runs.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { RUN_FILES } from '../../store/directory.ts';
@@ -131,7 +131,7 @@ function formatRepeat(
   repro: string | undefined,
 ): string | undefined {
   const entry = header.entries[run.entry];
-  if (repro === undefined) return commandFor(entry, run.seed);
+  if (repro === undefined) return formatRunCommand(entry, run.seed);
   return withVariables(
     entry,
     `npx splitbrain replay ${quoted(fromHere(join(store, repro, RUN_FILES.repro)))}`,

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ListedSearch } from '../../../reports/suite/suite.ts';
 import { attempt } from '../../base/attempt.ts';
-import { entriesOf, isRunName, timeInName } from '../../store/list.ts';
+import { readDirectoryEntries, isRunName, timeInName } from '../../store/list.ts';
 
 /** The stores of several CI jobs may have been unpacked into one. */
 const DEPTH_MAX = 3;
@@ -17,10 +17,11 @@ export function listSearches(store: string): ListedSearch[] {
 }
 
 function findPages(directory: string, depth: number): string[] {
-  return entriesOf(directory).flatMap((entry) => {
+  return readDirectoryEntries(directory).flatMap((entry) => {
     const { name } = entry;
     if (depth === 0 || !entry.isDirectory() || /^\.|^node_modules$/.test(name) || isRunName(name)) return [];
-    const files = name === 'findings' ? entriesOf(join(directory, name)).filter((file) => file.isFile()) : [];
+    const files =
+      name === 'findings' ? readDirectoryEntries(join(directory, name)).filter((file) => file.isFile()) : [];
     const pages = files.map((file) => file.name).filter((file) => isRunName(file) && file.endsWith('.html'));
     return [...pages, ...findPages(join(directory, name), depth - 1)].map((path) => `${name}/${path}`);
   });

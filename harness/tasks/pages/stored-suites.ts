@@ -8,7 +8,7 @@ import { z } from 'zod';
 import type { ListedRun, ListedSuite } from '../../../reports/suite/suite.ts';
 import { attempt, tryParseJson } from '../../base/attempt.ts';
 import { timeInName } from '../../store/list.ts';
-import { identityOf, joinAttempts } from '../../suite/attempts.ts';
+import { identifySuite, joinAttempts } from '../../suite/attempts.ts';
 import { type Journal, type Line, findJournals, readJournal } from '../../suite/journal.ts';
 import { type Judgement, judgeJournals } from '../../suite/judge.ts';
 
@@ -201,7 +201,7 @@ function inferJournals(
   const seeded = oldestFirst.filter(({ header }) => seeds.includes(header.seed));
   const latest = seeded.at(-1);
   if (latest === undefined) return { shard, journals: [] };
-  const journals = seeded.filter(({ header }) => identityOf(header) === identityOf(latest.header));
+  const journals = seeded.filter(({ header }) => identifySuite(header) === identifySuite(latest.header));
   const { index } = latest.header.shard;
   // A merge that had found only one of several shards would list the others as problems.
   const isOneShard = problems.length === 0 && journals.every(({ header }) => header.shard.index === index);

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import type { Assertion } from '../../explore/coverage/tally.ts';
 import type { ExploreRequest } from '../../explore/explore.ts';
-import { revisionAt } from '../../suite/git.ts';
+import { readRevision } from '../../suite/git.ts';
 import { JournalWriter } from '../../suite/journal.ts';
 import { version } from '../../base/version.ts';
 import type { PreparedExploration } from './plan.ts';
@@ -37,7 +37,7 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
   const journal = new JournalWriter(resolve(flags.out), {
     shard,
     plan: digest([version(), command, flags.seeds, readSource(fixed.target), ...coverageIdentity(entry)]),
-    checkout: revisionAt('.').checkout,
+    checkout: readRevision('.').checkout,
     seed: String(firstSeed),
     seedFrom: runs === undefined ? 'fresh' : 'given',
     budgetMs,

@@ -15,7 +15,7 @@ import { summarizeRecord } from '../../explore/evaluate/real-evaluator.ts';
 import type { PairTally } from '../../explore/pairs.ts';
 import { RealBudget } from '../../explore/strategies/real-budget.ts';
 import { listParts } from '../../explore/strategies/strategy.ts';
-import { waitsIn } from '../../history/recovery.ts';
+import { listRecoveryWaits } from '../../history/recovery.ts';
 import { explainLeftOut } from '../../plan/search.ts';
 import type { MissingRequirement } from '../../run/checks/checklist.ts';
 import { abortAfter } from '../../run/drive/cut.ts';
@@ -101,7 +101,7 @@ export class RealRuns implements Evaluator {
 
 /** How long the run's closing phase took, without the faults that the audit injects. 0 if it had no such phase. */
 function measureClosingMs({ history, results: { startedMs, faults } }: WrittenRun['record']): number {
-  const endNs = waitsIn(history).at(-1)?.value.limit;
+  const endNs = listRecoveryWaits(history).at(-1)?.value.limit;
   if (startedMs === undefined || endNs === undefined) return 0;
   const removalsNs = sum(faults.map(({ start, end = start }) => (start > endNs ? end - start : 0)));
   return Date.now() - startedMs - (endNs + removalsNs) / NANOS_PER_MS;

@@ -12,7 +12,7 @@ import { Triage } from '../../findings/search/triage.ts';
 import { PairTally } from '../../explore/pairs.ts';
 import { hasEnoughVerdicts } from '../../explore/unknown-runs.ts';
 import type { Validity } from '../../history/checker.ts';
-import { awaitedChecker, explainLeftOut, listLeftOut } from '../../plan/search.ts';
+import { findAwaitedChecker, explainLeftOut, listLeftOut } from '../../plan/search.ts';
 import { NoteTally } from '../../run/checks/note-tally.ts';
 import { Checklist } from '../../run/checks/checklist.ts';
 import { assertFaultsCanTakeEffect } from '../../run/checks/requirements.ts';
@@ -138,7 +138,7 @@ async function search(
     hasSlowRuns: context.runtime.isOpaque === true,
     keepGoing: context.flags.keepGoing === true,
     fitsBudget: realRuns && ((scenario) => realRuns.budget?.fits(scenario) !== false),
-    caughtBy: awaitedChecker(context),
+    caughtBy: findAwaitedChecker(context),
     signal,
     counted: context.coverage?.program.counted,
     ended,

@@ -10,8 +10,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, symlink
 import { dirname, join, relative, sep } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { LOADED_FILES } from '../../base/loading/loaded-files.ts';
-import { entriesOf } from '../../store/list.ts';
-import { type Base, changedSince, checkOut, findFiles } from '../../suite/git.ts';
+import { readDirectoryEntries } from '../../store/list.ts';
+import { type Base, listChangedFiles, checkOut, findFiles } from '../../suite/git.ts';
 import { type Launched, type LaunchOptions, launch } from './launch.ts';
 import { tryParseJson, tryReadFile } from '../../base/attempt.ts';
 
@@ -62,10 +62,10 @@ function suggestSetup(base: BaseSettings): string {
 }
 
 function linkInstalledPackages(base: BaseSettings, copy: string): void {
-  const changed = changedSince(base, [...Object.keys(LOCK_FILES), PATCHES]).at(0);
+  const changed = listChangedFiles(base, [...Object.keys(LOCK_FILES), PATCHES]).at(0);
   if (changed !== undefined) throw new HarnessError(`${changed} has changed; ${suggestSetup(base)}`);
   const visit = (directory: string): void => {
-    for (const entry of entriesOf(join(copy, directory)))
+    for (const entry of readDirectoryEntries(join(copy, directory)))
       if (entry.isDirectory() && entry.name !== MODULES) visit(join(directory, entry.name));
     linkPackages(join(directory, MODULES), base.root, copy);
   };
@@ -76,7 +76,7 @@ function linkInstalledPackages(base: BaseSettings, copy: string): void {
 function linkPackages(directory: string, root: string, copy: string): void {
   if (!existsSync(join(root, directory)) || existsSync(join(copy, directory))) return;
   mkdirSync(join(copy, directory));
-  for (const { name } of entriesOf(join(root, directory))) {
+  for (const { name } of readDirectoryEntries(join(root, directory))) {
     const path = join(directory, name);
     if (name.startsWith('@')) linkPackages(path, root, copy);
     else if (existsSync(join(root, path))) {

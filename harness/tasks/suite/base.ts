@@ -17,9 +17,9 @@ import { readRepro } from '../../repro/run/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import { isPath } from '../../run/target/reference.ts';
-import { type RunResults, confirmedKinds, symptomsOf } from '../../store/results.ts';
+import { type RunResults, confirmedKinds, findSymptoms } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { type FailedRuns, groupFailures, isKept } from '../../findings/gate/findings.ts';
+import { type FailedRuns, groupFailures, isRegressionFailure } from '../../findings/gate/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
 import type { BaseLine, JournalEntry, JournalWriter, RunLine, ShardPlan } from '../../suite/journal.ts';
 import {
@@ -121,7 +121,7 @@ function mayBeOld({ blocks, failure, runs: [run] }: FailedRuns, { about }: Plann
   if (!blocks) return false;
   if (about.kind === 'test') return true;
   const mayFindOthers = isSimulator(about.runtime) || findRunTraits(about).isExhaustive;
-  return mayFindOthers && !isKept(about, readFinding(run, failure));
+  return mayFindOthers && !isRegressionFailure(about, readFinding(run, failure));
 }
 
 function toErrorOutcome(error: unknown): BaseOutcome {
@@ -272,7 +272,8 @@ async function runOnBase(entry: PlannedEntry, words: string[], request: BaseRequ
   const { run, code, error } = await launchOnBase(words, { ...launchOptions, cwd }, request);
   if (run === undefined && code !== EXIT.invalid) throw new HarnessError(error);
   const results = run?.results;
-  const failures = results === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(results)?.names ?? []);
+  const failures =
+    results === undefined ? [fatalName(RUN_AWAY, error)] : (findSymptoms(results)?.names ?? []);
   return { results, failures: [...failures] };
 }
 

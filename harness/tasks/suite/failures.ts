@@ -8,7 +8,7 @@ import type { FailureGroup } from '../../explore/exploration.ts';
 import type { Triage } from '../../findings/search/triage.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/new-run.ts';
-import { commandFor } from '../../findings/gate/findings.ts';
+import { formatRunCommand } from '../../findings/gate/findings.ts';
 import type { GateFinding } from '../../suite/gate.ts';
 import type { FindingLine, JournalEntry, JournalWriter, KeptLine } from '../../suite/journal.ts';
 import type { Watch } from '../common/cluster-steps.ts';
@@ -54,7 +54,7 @@ export async function followUpFirstFailures(
       shrinkMs !== undefined && !isKnown(first) && !shrunkBugs.has(bug) && shrunkBugs.size < SHRUNK_MAX;
     if (shouldShrink) shrunkBugs.add(bug);
     // The entry's command does not tolerate known failures, so it would stop before this failure.
-    const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
+    const command = scenario.known === undefined ? formatRunCommand(about, scenario.seed) : undefined;
     const runtime = await findSimRuntime(testbed, about.variant);
     const context = { testbed, runtime, evaluator: getEvaluator(testbed), watch };
     watch.observer.phase(`analysing the failure of ${about.name}, seed ${scenario.seed}`);

@@ -13,7 +13,7 @@ import {
   confirmedFamilies,
   confirmedKinds,
   countLeaderChanges,
-  symptomsOf,
+  findSymptoms,
   formatProblem,
 } from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';
@@ -43,7 +43,7 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
   const { valid, counts, shown, notes } = results;
   const problem = results.harnessProblems.at(0);
   const outcome = defined({
-    symptoms: valid === false ? symptomsOf(results) : undefined,
+    symptoms: valid === false ? findSymptoms(results) : undefined,
     tested: listTestedClaims(results),
     confirmed: confirmedFamilies(results.faults),
     faultKinds: confirmedKinds(results.faults),

@@ -12,7 +12,7 @@ import { isPath } from '../../run/target/reference.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type Expected, joinAttempts } from '../../suite/attempts.ts';
-import { commitOf } from '../../suite/git.ts';
+import { resolveCommit } from '../../suite/git.ts';
 import { type Journal, type Line, findJournals, readJournal, writeJournal } from '../../suite/journal.ts';
 import { prepareOutDirectory } from '../../plan/values.ts';
 import { createProgressPrinter } from '../pages/suite-page.ts';
@@ -70,12 +70,12 @@ function readJournals(
 function findExpectedCommit({ commit }: MergeOptions, journals: readonly Journal[]): string | undefined {
   if (commit !== undefined && !/^[\w./~^@{}-]+$/.test(commit))
     throw new UsageError(`--commit: expected the commit that the shards have tested, got "${commit}"`);
-  if (commit !== undefined) return commitOf('.', commit) ?? commit;
+  if (commit !== undefined) return resolveCommit('.', commit) ?? commit;
   // HEAD is meaningful only if `merge` runs in the project that the shards have tested.
   const isProject = journals.some(
     ({ header: { config, checkout } }) => checkout && config && existsSync(config),
   );
-  return isProject ? commitOf('.', 'HEAD') : undefined;
+  return isProject ? resolveCommit('.', 'HEAD') : undefined;
 }
 
 function copyInto(store: string, journal: Journal): Journal {

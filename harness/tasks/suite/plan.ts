@@ -7,14 +7,14 @@ import { LIMITS } from '../../base/limits.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { fromHere } from '../../base/shell.ts';
-import { entriesOf as listDirectory } from '../../store/list.ts';
+import { readDirectoryEntries } from '../../store/list.ts';
 import { DEFAULT_PROFILE, type Place, requireProfile } from '../../suite/config-shape.ts';
 import type { Profile, SuiteConfig } from '../../suite/config.ts';
-import { entriesOf } from '../../suite/entries.ts';
-import { type Revision, revisionAt } from '../../suite/git.ts';
+import { expandEntries } from '../../suite/entries.ts';
+import { type Revision, readRevision } from '../../suite/git.ts';
 import type { JournalEntry, ShardPlan } from '../../suite/journal.ts';
 import type { Queued } from '../../suite/queue.ts';
-import { type Shard, type Work, readDurations, sharesOf } from '../../suite/shards.ts';
+import { type Shard, type Work, readDurations, assignShares } from '../../suite/shards.ts';
 import { version } from '../../base/version.ts';
 import { rewriteForFields } from '../../plan/options.ts';
 import { duration } from '../../plan/values.ts';
@@ -100,14 +100,14 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   const durations = loadDurations(source, selection);
   requireRegressionsFolder(source);
   const candidates = [...listRegressions(source), ...listTests(source, profile, settings)];
-  const revision = revisionAt(home);
+  const revision = readRevision(home);
   const givenSeed = selection.seed ?? findSharedSeed(source);
   const { seed, seedFrom } = chooseSeed(givenSeed, settings, revision, candidates);
   const { keepGoing = false, oldFailures = 'block' } = settings;
   const chosen = await selectEntries(candidates, selection, { seed, keepGoing });
   if (chosen.length === 0) throw new UsageError(explainEmptySelection(candidates, profile));
   const work = chosen.map(({ entry }) => estimateWork(entry, durations));
-  const shares = sharesOf(work, shard);
+  const shares = assignShares(work, shard);
   const entries = chosen.map(({ entry }, index) => ({
     ...(keepGoing ? goPastFailures(entry) : entry),
     name: entry.about.name,
@@ -170,11 +170,11 @@ function requireRegressionsFolder(source: SuiteSource): void {
   while (!existsSync(dirname(firstMissing))) firstMissing = dirname(firstMissing);
   const parent = dirname(firstMissing);
   const name = basename(firstMissing);
-  const similar = listDirectory(parent)
+  const similar = readDirectoryEntries(parent)
     .filter((entry) => entry.isDirectory() && didYouMean(name, [entry.name]) !== '')
     .map((entry) => entry.name);
   const holdsRegressions = (folder: string): boolean =>
-    listDirectory(join(parent, folder)).some((file) => KEPT_FILE.test(file.name));
+    readDirectoryEntries(join(parent, folder)).some((file) => KEPT_FILE.test(file.name));
   if (source.config.regressions === undefined && !similar.some(holdsRegressions)) return;
   throw new UsageError(
     `${source.place(['regressions'])}: the folder ${fromHere(directory)} does not exist${didYouMean(name, similar)}, ` +
@@ -187,7 +187,7 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
   return config.tests.flatMap((test, index) => {
     if (test.profiles?.includes(profile) === false) return [];
     const placeInTest: Place = (path) => place(['tests', index, ...path]);
-    return entriesOf(test, scale).map((entry) => {
+    return expandEntries(test, scale).map((entry) => {
       const { name, target, schedule = '', runs } = entry;
       if (indexByName.has(name))
         throw new UsageError(

@@ -13,7 +13,7 @@ import { type Rerun, Triage } from '../../findings/search/triage.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { createRun } from '../../run/new-run.ts';
-import { commandFor, leadOf } from '../../findings/gate/findings.ts';
+import { formatRunCommand, findLeadingFailure } from '../../findings/gate/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { PlannedEntry } from '../../suite/plan-entry.ts';
@@ -174,7 +174,8 @@ class ShardRun {
       const ms = Math.round(performance.now() - begun);
       const line = { line: 'run', ...queued, seed, ms, ...facts } as const;
       this.#journal.add(line);
-      if (line.valid === false && leadOf(this.#plan.header, line).status === 'failed') this.#failedRunCount++;
+      if (line.valid === false && findLeadingFailure(this.#plan.header, line).status === 'failed')
+        this.#failedRunCount++;
       this.#announce(line);
       this.#queue.end(queued, line.ms, this.#endsEntry(line));
       await this.#investigate(queued.entry);
@@ -253,7 +254,7 @@ class ShardRun {
     const entry = this.#plan.entries[entryIndex];
     const { about } = entry;
     // Of a run's failures, the lead is the one by which the gate judges the run.
-    const lead = leadOf(this.#plan.header, { entry: entryIndex, ...facts });
+    const lead = findLeadingFailure(this.#plan.header, { entry: entryIndex, ...facts });
     // A regression's own seed is its best example, so it counts as a first failure even after a similar run has failed.
     const isKeptSeed = seed === about.kept?.seed;
     const key = JSON.stringify([entryIndex, lead.failure, isKeptSeed]);
@@ -261,7 +262,8 @@ class ShardRun {
     // The entry's command injects all faults of the seed, and stops at the first failure, even at a known one.
     const followsKnownFailure = lead.status !== 'known' && facts.failures?.length !== 1;
     const mayStopEarlier = scenario.known !== undefined && (entry.isTriaged === true || followsKnownFailure);
-    const isRepeatedByCommand = !hasAvoidedFaults && !mayStopEarlier && commandFor(about, seed) !== undefined;
+    const isRepeatedByCommand =
+      !hasAvoidedFaults && !mayStopEarlier && formatRunCommand(about, seed) !== undefined;
     if (!isFirst && isRepeatedByCommand) return facts;
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
@@ -284,7 +286,7 @@ class ShardRun {
     if (line.trouble !== undefined) return true;
     if (line.valid !== false) return false;
     const { kind, failFast = false } = this.#plan.entries[line.entry];
-    const { status } = leadOf(this.#plan.header, line);
+    const { status } = findLeadingFailure(this.#plan.header, line);
     if (kind === 'caught') return status === 'caught';
     return failFast && status === 'failed' && this.#context.base === undefined;
   }
@@ -297,7 +299,7 @@ class ShardRun {
       return;
     }
     for (const run of createSplitter()(line)) {
-      const { failure, status } = leadOf(this.#plan.header, run);
+      const { failure, status } = findLeadingFailure(this.#plan.header, run);
       const words = printable(`${name}: ${status}: ${failure}`);
       if (!this.#announced.has(words)) this.#say(run.findings ? words : `${words}, seed ${line.seed}`);
       this.#announced.add(words);

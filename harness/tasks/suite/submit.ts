@@ -9,7 +9,7 @@ import { isAbsolute, join, relative, sep } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { Kubectl, NAMESPACE } from '../../platform/kubectl.ts';
-import { commitWords } from '../../suite/attempts.ts';
+import { describeCommit } from '../../suite/attempts.ts';
 import type { Header } from '../../suite/journal.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
@@ -170,7 +170,7 @@ function whyForeign(local: Origin, { plan, checkout }: Origin, image: string): s
   if (local.checkout !== undefined && checkout === undefined)
     return `the image ${image} does not say which commit it has. Set SPLITBRAIN_COMMIT in it`;
   if (local.checkout !== undefined && checkout?.commit !== local.checkout.commit)
-    return `the image ${image} has ${commitWords(checkout)}, and this is ${commitWords(local.checkout)}. ${remedy}`;
+    return `the image ${image} has ${describeCommit(checkout)}, and this is ${describeCommit(local.checkout)}. ${remedy}`;
   if (plan === local.plan) return undefined;
   return `the image ${image} differs from this directory in configuration, targets or splitbrain. ${remedy}`;
 }

@@ -2,7 +2,7 @@
 import { dirname, resolve } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { joinAttempts } from '../../suite/attempts.ts';
-import { findConfig, hasConfig, loadConfig, placeIn } from '../../suite/config-shape.ts';
+import { findConfig, hasConfig, loadConfig, createPlaceFormatter } from '../../suite/config-shape.ts';
 import { findBase } from '../../suite/git.ts';
 import { parseShard } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
@@ -39,7 +39,12 @@ export async function locateRegressions(config: string | undefined): Promise<Reg
 
 export async function loadSource(given: string | undefined): Promise<SuiteSource> {
   const file = findConfig(given);
-  return { config: await loadConfig(file), home: dirname(resolve(file)), file, place: placeIn(file) };
+  return {
+    config: await loadConfig(file),
+    home: dirname(resolve(file)),
+    file,
+    place: createPlaceFormatter(file),
+  };
 }
 
 export function parseSelection(options: SuiteOptions): Selection {

@@ -14,7 +14,7 @@ import { writeRunJson } from '../../store/directory.ts';
 import type { Expected, Joined } from '../../suite/attempts.ts';
 import { ENTRY_STATES, type Gate } from '../../suite/gate.ts';
 import { judgeJournals } from '../../suite/judge.ts';
-import { coverageOf } from '../../suite/reach.ts';
+import { sumCoverage } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
 import { GATE_FILE } from '../pages/stored-suites.ts';
@@ -56,7 +56,7 @@ export async function writeVerdict(
   const judged = await catalogue.describeGateFindings(judgement.gate, progress);
   const header = joined.judged.at(-1)?.header;
   const runs = joined.runs.map(({ run }) => run);
-  const files = header === undefined ? [] : coverageOf(header, runs);
+  const files = header === undefined ? [] : sumCoverage(header, runs);
   const coverage = files.length === 0 ? undefined : writeCoverage(files, join(store, LCOV));
   const coveragePaths =
     coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;

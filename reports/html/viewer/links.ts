@@ -4,7 +4,7 @@
  */
 import type { Lane, Mark } from '../../../harness/history/figure.ts';
 import type { Call } from '../../../harness/history/operation.ts';
-import { periodOf, listCallTimes, type Scene } from '../../scene.ts';
+import { enclosingPeriod, listCallTimes, type Scene } from '../../scene.ts';
 import { markup, type Markup } from '../markup.ts';
 
 export type Link =
@@ -27,7 +27,7 @@ export function showButton(attributes: Markup, words: string, hidden: string): M
 
 /** The attributes that mark a problem's operations and select its culprit. Undefined if the problem has no time. */
 export function linkToProblem(scene: Scene, title: string): Markup | undefined {
-  const period = scene.period ?? periodOf(listCallTimes(scene.calls));
+  const period = scene.period ?? enclosingPeriod(listCallTimes(scene.calls));
   if (period === undefined) return undefined;
   const list = (calls: readonly Call[]): string => calls.map(({ invoke }) => invoke.index).join(',');
   const link = linkTo({ from: period[0], to: period[1], words: title });

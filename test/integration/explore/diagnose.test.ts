@@ -8,13 +8,13 @@ import { diagnose } from '../../../harness/explore/diagnose/diagnose.ts';
 import { FUTURE_COUNT, WORST_FUTURE, createProgramFuture } from '../../../harness/explore/evaluate/future.ts';
 import { poolEvaluator } from '../../../harness/explore/evaluate/pool.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { toRun } from '../../../harness/explore/shrink/runner.ts';
+import { toRunWithGuesses } from '../../../harness/explore/shrink/runner.ts';
 import { shrink } from '../../../harness/explore/shrink/shrink.ts';
 import { fewerChoices } from '../../../harness/explore/shrink/simplify/choices.ts';
 import { listUnscheduledTroubles } from '../../../harness/explore/shrink/troubles.ts';
 import { readRepro } from '../../../harness/repro/run/repro.ts';
 import { simRuntime } from '../../../harness/simulator/runtime.ts';
-import { symptomsOf } from '../../../harness/store/results.ts';
+import { findSymptoms } from '../../../harness/store/results.ts';
 import { runsMistake, untruths } from '../../tools/mutants/untruths.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
@@ -208,11 +208,11 @@ describe('diagnosis of a simulated failure', () => {
     const evaluator = { width: 1, evaluate: (one, extras) => tried.push(one) && pool.evaluate(one, extras) };
     const failed = {
       failure: FAILURE,
-      symptoms: symptomsOf(judged),
+      symptoms: findSymptoms(judged),
       operations: run.history.filter(({ type }) => type === 'invoke').length,
       faults: run.faults,
     };
-    const stored = toRun(long, { ...failed, evidence }, simRuntime);
+    const stored = toRunWithGuesses(long, { ...failed, evidence }, simRuntime);
     // The clock starts when a guess has been accepted, so that only the proof follows.
     let accepted = 0;
     const clock = { enoughMs: 1, now: () => accepted, progress: (state) => ({ accepted } = state) };

@@ -6,7 +6,7 @@ import { terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 import { planSuite } from '../../../harness/tasks/suite/plan.ts';
 import { Simulators, runShard } from '../../../harness/tasks/suite/run.ts';
 import { joinAttempts } from '../../../harness/suite/attempts.ts';
-import { placeIn } from '../../../harness/suite/config-shape.ts';
+import { createPlaceFormatter } from '../../../harness/suite/config-shape.ts';
 import { judgeSuite } from '../../../harness/suite/judge.ts';
 import { COUNTING, FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
 
@@ -43,7 +43,7 @@ describe('a red suite', () => {
       tests: [test],
       ...(known.length > 0 && knowing(...known.flatMap((one) => UNRELATED[one]))),
     };
-    const source = { config, home: project.path, place: placeIn('config') };
+    const source = { config, home: project.path, place: createPlaceFormatter('config') };
     const store = join(project.path, 'store');
     const watch = { observer: terminalObserver(true), signal: new AbortController().signal };
     const journals = [];

@@ -5,7 +5,7 @@ import { createLocalEvaluator } from '../../../harness/explore/evaluate/local-ev
 import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { withLateRules } from '../../../harness/explore/shrink/simplify/settings.ts';
 import { RECOVERY } from '../../../harness/history/recovery.ts';
-import { byName } from '../../../harness/simulator/late.ts';
+import { resolveRuleTypes } from '../../../harness/simulator/late.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import { shrink, type Shrunk } from '../../../harness/explore/shrink/shrink.ts';
@@ -89,7 +89,7 @@ describe('shrinking Raft', function () {
     assert.ok(recorded?.operations !== undefined && messageTypes.length > 0);
     const named = withLateRules(
       recorded,
-      late.map((rule) => byName(rule, messageTypes)),
+      late.map((rule) => resolveRuleTypes(rule, messageTypes)),
     );
     const seen = async (one: Scenario): Promise<unknown[]> =>
       (await simulate(one, testbed)).history

@@ -9,7 +9,7 @@ import { withRecordedOperations } from '../../../harness/repro/run/recorded-scen
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
-import { waitsIn } from '../../../harness/history/recovery.ts';
+import { listRecoveryWaits } from '../../../harness/history/recovery.ts';
 import { faultSpans } from '../../../harness/history/faults.ts';
 import { findDecidingCheck } from '../../../harness/store/results.ts';
 import type { Target } from '../../../harness/run/target/target.ts';
@@ -56,7 +56,7 @@ describe('evidence for a pass', () => {
       const { valid, service, run } = await tested({});
       assert.equal(valid, true);
       assert.equal(service.prolongedNs, 0);
-      assert.equal(waitsIn(run.history).length, 1);
+      assert.equal(listRecoveryWaits(run.history).length, 1);
       assert.ok(service.successes.during > 0 && service.successes.after > 0);
     });
 
@@ -78,7 +78,7 @@ describe('evidence for a pass', () => {
         ({ f, value }) => f.startsWith('start-') && typeof value === 'object',
       );
       assert.equal(starts.length, run.scenario.faults.length);
-      const [waits, spans] = [waitsIn(run.history), faultSpans(run.history)];
+      const [waits, spans] = [listRecoveryWaits(run.history), faultSpans(run.history)];
       assert.ok(waits.length > 2);
       for (const { time, value } of waits)
         assert.deepEqual(
@@ -109,7 +109,7 @@ describe('evidence for a pass', () => {
       assert.match((await inOvertime(4000, 0)).told, /tested too little/);
       const { valid, told, run } = await inOvertime(4000, 3);
       assert.equal(valid, true, told);
-      assert.equal(waitsIn(run.history).length, 3, 'after the stall, the script and one overtime');
+      assert.equal(listRecoveryWaits(run.history).length, 3, 'after the stall, the script and one overtime');
       assert.equal((await inOvertime(0, 3)).service.prolongedNs, 0);
     });
 
@@ -124,7 +124,7 @@ describe('evidence for a pass', () => {
       const [again, never] = [await withReads(560), await withReads(-1)];
       assert.deepEqual([again.valid, never.valid], [true, 'unknown']);
       assert.match(never.told, /No read succeeded/);
-      assert.equal(waitsIn(never.run.history).length, 4);
+      assert.equal(listRecoveryWaits(never.run.history).length, 4);
     });
 
     it('should write out a prolonged run with the times that its faults had', async () => {

@@ -5,7 +5,7 @@
  * Loading and optimising the tested code takes much of a unit test's time. So the files of one folder of test/unit,
  * such as `checkers`, run in batches. Every other file runs alone.
  */
-import { type Shard, sharesOf } from '../../../harness/suite/shards.ts';
+import { type Shard, assignShares } from '../../../harness/suite/shards.ts';
 import type { CpuTimes } from './cpu-times.ts';
 
 const BATCH_FILES = 80;
@@ -29,6 +29,6 @@ export function scheduleBatches(batches: readonly string[][], times: CpuTimes, s
       costMs: files.reduce((sum, file) => sum + (times[file] ?? NEW_FILE_MS), 0),
     }))
     .sort((a, b) => b.costMs - a.costMs);
-  const shares = sharesOf(work, shard);
+  const shares = assignShares(work, shard);
   return work.filter((_, at) => shares[at].count > 0).map(({ files }) => files);
 }

@@ -1,6 +1,6 @@
 /** The words and figures of problems: they add up, they have the operations that matter, and they have a time. */
 import assert from 'node:assert/strict';
-import { momentsIn } from '../../../harness/history/figure.ts';
+import { listFigureMoments } from '../../../harness/history/figure.ts';
 import { nonBlocking } from '../../../checkers/commit/non-blocking.ts';
 import { durability } from '../../../checkers/durability/checker.ts';
 import { isolation } from '../../../checkers/isolation/checker.ts';
@@ -196,7 +196,7 @@ describe('evidence from logs', () => {
     ];
     const { figures } = await problemIn(electionSafety, [], { n1: leads(50), n2: leads(10), n3: leads(20) });
     assert.deepEqual(
-      figures.map((figure) => Math.max(...momentsIn(figure).map(({ logged }) => logged))),
+      figures.map((figure) => Math.max(...listFigureMoments(figure).map(({ logged }) => logged))),
       [20, 900],
     );
   });
@@ -208,7 +208,7 @@ describe('evidence from logs', () => {
       [],
       logs,
     );
-    assert.deepEqual(momentsIn(figures[0]), [{ logged: 70 }]);
+    assert.deepEqual(listFigureMoments(figures[0]), [{ logged: 70 }]);
     assert.ok(!explanation.includes(sentence));
   });
 });

@@ -1,12 +1,14 @@
 /** The sentences about the event of a stored diagnosis. */
 import assert from 'node:assert/strict';
-import { certainShape } from '../../../harness/store/diagnosis.ts';
+import { decidingEventShape } from '../../../harness/store/diagnosis.ts';
 import { migrateResults } from '../../../harness/store/migrations.ts';
 import { describeCertain, describeFutures } from '../../../reports/certain.ts';
 
 function render(event, rest) {
   const stored = { event: { node: 'n2', code: [], ...event }, tied: 0, earlier: [], states: [], ...rest };
-  const certain = certainShape.parse(migrateResults({ diagnosis: { certain: stored } }).diagnosis.certain);
+  const certain = decidingEventShape.parse(
+    migrateResults({ diagnosis: { certain: stored } }).diagnosis.certain,
+  );
   return [describeCertain(certain), describeFutures(certain)];
 }
 

@@ -4,7 +4,7 @@
  * triggers do not matter to an undo.
  */
 import type { ColumnRoles, Constraints } from '../../change.ts';
-import { IS_USERS } from './sql.ts';
+import { IS_APPLICATION_SCHEMA } from './sql.ts';
 
 /** A table (`r`), partitioned table (`p`), foreign table (`f`), view (`v`) or materialized view (`m`). */
 export interface Relation {
@@ -119,10 +119,10 @@ export const RELATIONS = `
     ${SHAPE} AS shape, ${IS_LOGGED} AS "isLogged", is_chunk IS TRUE AS "isChunk", ${PUBLICATIONS} AS publications
   FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN _splitbrain.list_parts() part ON id = c.oid
     JOIN pg_class root ON root.oid = coalesce(part.root, pg_partition_root(c.oid), c.oid)
-  WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND (${IS_USERS} OR id IS NOT NULL) ORDER BY "isChunk", "sqlName"`;
+  WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND (${IS_APPLICATION_SCHEMA} OR id IS NOT NULL) ORDER BY "isChunk", "sqlName"`;
 
 export const FUNCTIONS = `
-  SELECT DISTINCT proname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE ${IS_USERS}
+  SELECT DISTINCT proname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE ${IS_APPLICATION_SCHEMA}
     AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e')`;
 
 export type Tables = ReadonlyMap<number, Relation>;

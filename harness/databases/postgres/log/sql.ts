@@ -18,7 +18,7 @@ const FORMATS = `
 const AS_HARNESS = `LANGUAGE plpgsql SECURITY DEFINER ${FORMATS.replaceAll(';', '')}
   SET search_path = pg_catalog, pg_temp SET lock_timeout = 0`;
 /** A condition on `pg_namespace` that holds for the application's schemas. */
-export const IS_USERS = `nspname !~ '^pg_|^information_schema$|^_splitbrain$|${TIMESCALE_SCHEMAS}'`;
+export const IS_APPLICATION_SCHEMA = `nspname !~ '^pg_|^information_schema$|^_splitbrain$|${TIMESCALE_SCHEMAS}'`;
 
 export const quote = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
@@ -103,7 +103,7 @@ export const INSTALL = `
 export const WIDEN_SEARCH_PATH = `
   SELECT set_config('search_path',
     concat_ws(',', current_setting('search_path'), string_agg(quote_ident(nspname), ',')), false)
-  FROM pg_namespace WHERE ${IS_USERS} AND nspname <> ALL (current_schemas(false))`;
+  FROM pg_namespace WHERE ${IS_APPLICATION_SCHEMA} AND nspname <> ALL (current_schemas(false))`;
 
 /** A row of `DRAIN`. */
 export interface Entry {

@@ -1,7 +1,7 @@
 /** Picks one of a check's problems to cut excerpts around. Evidence that lies close together gives small excerpts. */
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { Problem } from '../../../history/checker.ts';
-import { momentsIn } from '../../../history/figure.ts';
+import { listFigureMoments } from '../../../history/figure.ts';
 import { problemKind } from '../../../history/problem-kind.ts';
 
 const CLOSER_EVIDENCE_SHARE = 0.5;
@@ -33,7 +33,7 @@ export function pickTimedProblem(problems: readonly Problem[], startedMs: number
   if (problem === undefined) return undefined;
   const { window, figures = [] } = problem;
   const mainFigure = figures.at(0);
-  const figureMoments = mainFigure === undefined ? [] : momentsIn(mainFigure);
+  const figureMoments = mainFigure === undefined ? [] : listFigureMoments(mainFigure);
   // A moment is either a time of the history, or the wall-clock time of a log entry.
   const timesNs = [...(window ?? []), ...figureMoments]
     .map((moment) => (typeof moment === 'number' ? moment : (moment.logged - startedMs) * NANOS_PER_MS))

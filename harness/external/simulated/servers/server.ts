@@ -9,7 +9,7 @@ import { HarnessError } from '../../../base/errors.ts';
 import { formatDuration } from '../../../base/time.ts';
 import type { NodeState } from '../../../cluster/cluster.ts';
 import type { InstanceOptions } from '../../../simulator/application/instance.ts';
-import { type SimEvent, type Subject, subjectOf } from '../../../simulator/event-queue.ts';
+import { type SimEvent, type Subject, createSubject } from '../../../simulator/event-queue.ts';
 import { runOnHost } from '../../../simulator/guard/host.ts';
 import type { MomentRandom } from '../../../simulator/moment-random.ts';
 import type { StreamEnd } from '../../../simulator/builtins/network/stream-end.ts';
@@ -63,7 +63,7 @@ export class SimulatedServer {
 
   constructor(options: ServerOptions) {
     this.#options = options;
-    this.#subject = subjectOf(options.id);
+    this.#subject = createSubject(options.id);
     this.#random = options.world.place(`server/${options.id}`);
   }
 

@@ -219,7 +219,7 @@ export class EntryFields {
 }
 
 /** The steps of a transaction as it is invoked: with what it writes, and without what it read. */
-export function withoutAnswers(steps: Json): Json {
+export function withoutReadValues(steps: Json): Json {
   if (!Array.isArray(steps)) return steps;
   return (steps as readonly (readonly Json[])[]).map(([f, key, value = null]) => {
     return [f, key, f === 'r' || f === 'read' ? null : value];

@@ -11,7 +11,7 @@ import type { OperationType } from '../../operation.ts';
 import { ASKING } from '../independent.ts';
 import type { SourceName } from '../source.ts';
 import type { CallRecord } from './call-records.ts';
-import { EXPECTED_FUNCTION, isTransaction, withoutAnswers, type Entry } from './entry-fields.ts';
+import { EXPECTED_FUNCTION, isTransaction, withoutReadValues, type Entry } from './entry-fields.ts';
 import { EXPECTED_FLAG, readFlag } from './flags.ts';
 import { at, Layout, type Path } from './layout.ts';
 import { UnusedFields } from './unused-fields.ts';
@@ -194,7 +194,7 @@ export class Translation {
       type: toOperationType(outcome, info),
       f: info?.f ?? 'txn',
       key: at(entry, paths.key),
-      argument: hasSteps ? withoutAnswers(argument) : argument,
+      argument: hasSteps ? withoutReadValues(argument) : argument,
       result: result === undefined && info?.isRead !== true ? argument : (result ?? null),
       error: this.#readError(entry),
       node: at(entry, paths.node),

@@ -8,7 +8,7 @@ import { toRoute } from '../../../databases/route.ts';
 import type { RequestLine } from './protocol.ts';
 
 export const DIRECT_CALL_REMEDY =
-  'send the request to a server, as in docs/reference/races-in-tests.md#handlers-that-tests-call-directly';
+  'send the request to a server, as in docs/reference/races.md#handlers-that-tests-call-directly';
 /** Continues the sentence "POST /orders was not raced: …". */
 export const DIRECT_CALL_REASON = `the test calls its handler directly, which is not supported; ${DIRECT_CALL_REMEDY}`;
 

@@ -13,7 +13,7 @@ import {
   decodeFrame,
   parseJournalLines,
 } from './frames.ts';
-import { noRoom } from '../../../base/files/run-file.ts';
+import { explainWriteFailure } from '../../../base/files/run-file.ts';
 
 const PLAIN_LINES_MAX = 12;
 
@@ -110,7 +110,7 @@ export class Receiver {
       makeDirectory(dirname(file));
       write(file, bytes);
     } catch (error) {
-      throw noRoom('write', file, error);
+      throw explainWriteFailure('write', file, error);
     }
   }
 }

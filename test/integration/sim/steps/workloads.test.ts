@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../../../../harness/base/errors.ts';
-import { waitsIn } from '../../../../harness/history/recovery.ts';
+import { listRecoveryWaits } from '../../../../harness/history/recovery.ts';
 import { sized } from '../../../support/size.ts';
 import { DEPOT, assertPassed, planSteps } from './search.ts';
 
@@ -8,7 +8,7 @@ const nemesis = 'power,pause';
 /** The closing phase chooses the nodes of its reads in any run. */
 const namesNodes = ({ history }) =>
   history
-    .slice(0, waitsIn(history).at(-1).index)
+    .slice(0, listRecoveryWaits(history).at(-1).index)
     .some(({ type, node }) => type === 'invoke' && node !== undefined);
 
 describe('the workloads of a run in steps', () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { availabilityOf, recoveryMs, servedShare } from '../../../../harness/history/availability.ts';
+import { measureAvailability, recoveryMs, servedShare } from '../../../../harness/history/availability.ts';
 import type { Operation, OperationType } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 
@@ -37,7 +37,7 @@ const steady = (
   ]);
 
 describe('availability', () => {
-  const measure = (...requests: readonly Request[]) => availabilityOf(historyOf(...requests), 2, PHASES);
+  const measure = (...requests: readonly Request[]) => measureAvailability(historyOf(...requests), 2, PHASES);
 
   it('should be whole for a client that is served as before', () => {
     const [client] = measure(...steady(0, 0, 30));

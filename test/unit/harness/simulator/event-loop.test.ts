@@ -1,6 +1,6 @@
 /** The order and time in which simulated nodes handle events. Whole nodes are paused in test/integration/sim. */
 import assert from 'node:assert/strict';
-import { subjectOf } from '../../../../harness/simulator/event-queue.ts';
+import { createSubject } from '../../../../harness/simulator/event-queue.ts';
 import { EventLoop } from '../../../../harness/simulator/event-loop.ts';
 import { World } from '../../../../harness/simulator/world.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
@@ -11,7 +11,7 @@ class Node {
   readonly loop = new EventLoop({
     world: this.world,
     random: this.world.place('node'),
-    subject: subjectOf('node'),
+    subject: createSubject('node'),
     run: (code) => code(),
   });
   readonly ran: string[] = [];

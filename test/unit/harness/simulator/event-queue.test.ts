@@ -1,14 +1,14 @@
 /** Compares the heap with a sorted list. */
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
-import { EventQueue, subjectOf, type SimEvent } from '../../../../harness/simulator/event-queue.ts';
+import { EventQueue, createSubject, type SimEvent } from '../../../../harness/simulator/event-queue.ts';
 
 const eventOf = (time: number, tie: number, sequence: number): SimEvent => ({
   time,
   tie,
   sequence,
   kind: 1,
-  subject: subjectOf('n1'),
+  subject: createSubject('n1'),
   content: undefined,
   run: () => undefined,
   place: -1,

@@ -1,6 +1,6 @@
 /** Virtual time: when it advances, when it stands still, and the order of events. */
 import assert from 'node:assert/strict';
-import { subjectOf } from '../../../../harness/simulator/event-queue.ts';
+import { createSubject } from '../../../../harness/simulator/event-queue.ts';
 import { EVENT, World } from '../../../../harness/simulator/world.ts';
 import { NANOS_PER_MS, sleep as realSleep } from '../../../../harness/base/time.ts';
 
@@ -10,7 +10,7 @@ const HOUR_MS = 3_600_000;
 async function orderOf(seed: string): Promise<string> {
   const world = new World(seed);
   let order = '';
-  for (const name of 'abcde') world.after(1, EVENT.timer, () => void (order += name), subjectOf(name));
+  for (const name of 'abcde') world.after(1, EVENT.timer, () => void (order += name), createSubject(name));
   await world.time.sleep(2);
   return order;
 }
@@ -116,7 +116,7 @@ describe('simulator: world', () => {
   it('should include the nodes of events in the checksum', async () => {
     const checksumOf = async (name: string): Promise<string> => {
       const world = new World('1');
-      world.after(1, EVENT.timer, () => undefined, subjectOf(name));
+      world.after(1, EVENT.timer, () => undefined, createSubject(name));
       await world.time.sleep(2);
       return world.checksum;
     };
@@ -137,7 +137,7 @@ describe('simulator: world', () => {
       const draw = (): void => {
         for (let drawn = 0; drawn < draws; drawn++) random.next();
       };
-      world.after(1, EVENT.timer, draw, subjectOf('n1'), 'something');
+      world.after(1, EVENT.timer, draw, createSubject('n1'), 'something');
       await world.time.sleep(2);
       return entries;
     };

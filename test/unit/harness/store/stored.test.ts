@@ -10,13 +10,13 @@ import { recheck } from '../../../../harness/tasks/common/recheck.ts';
 import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import { listRequestedFaults } from '../../../../harness/history/faults.ts';
-import { waitsIn } from '../../../../harness/history/recovery.ts';
+import { listRecoveryWaits } from '../../../../harness/history/recovery.ts';
 import { readStoredRun } from '../../../../harness/repro/run/stored-run.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readSchedule } from '../../../../harness/run/script/schedule-file.ts';
 import { withRepro } from '../../../../harness/repro/run/run-repro.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
-import { namedFailures, symptomsOf } from '../../../../harness/store/results.ts';
+import { nameFailuresOfCheck, findSymptoms } from '../../../../harness/store/results.ts';
 import { joinAttempts } from '../../../../harness/suite/attempts.ts';
 import { readJournal } from '../../../../harness/suite/journal.ts';
 import { judgeSuite } from '../../../../harness/suite/judge.ts';
@@ -80,7 +80,7 @@ describe('a run that passed before passes needed evidence', () => {
     const listFaults = (entries) =>
       listRequestedFaults(entries).map(({ family, kind }) => `${family}:${kind}`);
     assert.deepEqual(listFaults(history), listFaults((await loadRun(directory)).history));
-    assert.deepEqual(waitsIn(history), []);
+    assert.deepEqual(listRecoveryWaits(history), []);
   });
 });
 
@@ -96,7 +96,10 @@ describe('a stored search for races', () => {
 
   it('should be judged as it was, by the checker of races alone', async () => {
     const { valid, checks } = await recheck(directory, 60_000);
-    assert.deepEqual([valid, checks.flatMap(namedFailures)], [false, ['races: duplicate row [payment]']]);
+    assert.deepEqual(
+      [valid, checks.flatMap(nameFailuresOfCheck)],
+      [false, ['races: duplicate row [payment]']],
+    );
   });
 
   it('should be ready to be repeated, from its directory and from its repro.json', async () => {
@@ -123,7 +126,7 @@ describe('what release 5d2d113 stored for a wallet with three bugs', () => {
   ])
     it(`should load the run with "${name}" whole, and give every report`, async () => {
       const record = withRepro(await loadRun(join(directory, 'store/wallet', run)));
-      assert.deepEqual([record.complete, symptomsOf(record.results).names], [true, [name]]);
+      assert.deepEqual([record.complete, findSymptoms(record.results).names], [true, [name]]);
       for (const reporter of reporters) assert.match(await reporter.render(record), /wallet/, reporter.name);
     });
 

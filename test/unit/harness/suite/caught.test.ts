@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { leadOf } from '../../../../harness/findings/gate/findings.ts';
+import { findLeadingFailure } from '../../../../harness/findings/gate/findings.ts';
 
 const STALE = 'linearizable: stale read';
 const EXIT = 'log-patterns: an error in a log: ended [exit code …]';
 
 describe('an entry that expects to be caught', () => {
   const isCaught = (caughtBy: string | undefined, ...failures: string[]): boolean =>
-    leadOf({ entries: [{ kind: 'caught', caughtBy }], known: [] }, { entry: 0, failures }).status ===
-    'caught';
+    findLeadingFailure({ entries: [{ kind: 'caught', caughtBy }], known: [] }, { entry: 0, failures })
+      .status === 'caught';
 
   it('should count a crash or an outage only if it names them', () => {
     for (const failure of [EXIT, 'uncaught: error [boom]', 'recovery: no recovery', 'crash [boom]']) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { type Queued, RunQueue } from '../../../../harness/suite/queue.ts';
-import { parseShard, sharesOf } from '../../../../harness/suite/shards.ts';
+import { parseShard, assignShares } from '../../../../harness/suite/shards.ts';
 
 describe('shards', () => {
   const piece = fc.record({
@@ -15,7 +15,7 @@ describe('shards', () => {
       fc.array(piece, { minLength: 1 }),
       fc.integer({ min: 1, max: 9 }),
       (work, count) => {
-        const shards = Array.from({ length: count }, (_, at) => sharesOf(work, { index: at + 1, count }));
+        const shards = Array.from({ length: count }, (_, at) => assignShares(work, { index: at + 1, count }));
         for (const [place, { runs, together }] of work.entries()) {
           const own = shards.map((shares) => shares[place]).filter((share) => share.count > 0);
           const given = own.flatMap(({ first, count }) =>

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatPlan } from '../../../../harness/cli/suite/list.ts';
 import { type Selection, planSuite } from '../../../../harness/tasks/suite/plan.ts';
-import { placeIn, requireConfig } from '../../../../harness/suite/config-shape.ts';
+import { createPlaceFormatter, requireConfig } from '../../../../harness/suite/config-shape.ts';
 import { findBase } from '../../../../harness/suite/git.ts';
 import { WHOLE } from '../../../../harness/suite/shards.ts';
 import own from '../../../../splitbrain.config.ts';
@@ -24,7 +24,7 @@ describe('the plan of a suite', () => {
   after(() => project.remove());
 
   async function plan(config: unknown, selection: Partial<Selection> = {}) {
-    const place = placeIn('c.ts');
+    const place = createPlaceFormatter('c.ts');
     requireConfig(config, place);
     return planSuite({ config, home: project.path, file: 'c.ts', place }, { shard: WHOLE, ...selection });
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { gateJunit } from '../../../../reports/suite/gate-junit.ts';
 import { gateSummary } from '../../../../reports/suite/gate-terminal.ts';
 import { joinAttempts } from '../../../../harness/suite/attempts.ts';
-import { placeIn, requireConfig } from '../../../../harness/suite/config-shape.ts';
+import { createPlaceFormatter, requireConfig } from '../../../../harness/suite/config-shape.ts';
 import type { Journal, Line } from '../../../../harness/suite/journal.ts';
 import { judgeJournals, judgeSuite } from '../../../../harness/suite/judge.ts';
 import { WHOLE } from '../../../../harness/suite/shards.ts';
@@ -17,7 +17,7 @@ describe('the plan of a suite with races', () => {
   const target = './operations.ts';
   async function plan(test: object, shard = WHOLE) {
     const config: unknown = { tests: [{ target, ...test }], scale: 3 };
-    const place = placeIn('c.ts');
+    const place = createPlaceFormatter('c.ts');
     requireConfig(config, place);
     const { entries } = await planSuite(
       { config, home: `${ROOT}/test/fixtures/external/races`, place },

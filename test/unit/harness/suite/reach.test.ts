@@ -1,8 +1,8 @@
 /** How assertions and coverage add up in a suite. */
 import assert from 'node:assert/strict';
 import { packFlags } from '../../../../harness/explore/coverage/flags.ts';
-import { entriesOf } from '../../../../harness/suite/entries.ts';
-import { countAssertionsByEntry, coverageOf } from '../../../../harness/suite/reach.ts';
+import { expandEntries } from '../../../../harness/suite/entries.ts';
+import { countAssertionsByEntry, sumCoverage } from '../../../../harness/suite/reach.ts';
 import { lcovText } from '../../../../reports/coverage.ts';
 
 describe('the assertions of a suite', () => {
@@ -22,7 +22,7 @@ describe('the assertions of a suite', () => {
   it('should not count a run without a verdict', () => assert.equal(runsOfFirst(1, 'unknown'), 0));
 
   it('should be required by one entry, however many names it has', () => {
-    const expanded = entriesOf({ target: 'a', coverage: true, requireSometimes: ['x', 'y'] });
+    const expanded = expandEntries({ target: 'a', coverage: true, requireSometimes: ['x', 'y'] });
     assert.deepEqual(
       expanded.map(({ name, requireSometimes }) => [name, requireSometimes]),
       [['a', ['x', 'y']]],
@@ -43,7 +43,7 @@ describe('the coverage of a suite', () => {
       [true, false, false],
     ].map((flags, entry) => ({ entry, valid: true, covered: packFlags(flags) }));
     assert.equal(
-      lcovText(coverageOf({ entries }, runs)).replaceAll('\n', ' '),
+      lcovText(sumCoverage({ entries }, runs)).replaceAll('\n', ' '),
       'TN: SF:a.ts FN:1,f@1:1 FN:1,f@1:9 FNDA:1,f@1:1 FNDA:0,f@1:9 FNF:2 FNH:1 ' +
         'BRDA:1,0,0,0 BRDA:1,0,1,2 BRF:2 BRH:1 DA:1,2 LF:1 LH:1 end_of_record ',
     );

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { Acknowledgements } from '../../../../../harness/cluster/links/acknowledgements.ts';
-import { decodeFrame, encodeFrame, FRAME, framesIn } from '../../../../../harness/node/network/frames.ts';
+import { decodeFrame, encodeFrame, FRAME, splitFrames } from '../../../../../harness/node/network/frames.ts';
 
 function ack(bytes: number): Buffer {
   return encodeFrame(FRAME.ack, { bytes });
@@ -10,7 +10,7 @@ function ack(bytes: number): Buffer {
 
 /** The counts that these bytes acknowledge. */
 function counts(bytes: Buffer | undefined): unknown[] {
-  return bytes === undefined ? [] : framesIn(bytes).map((frame) => decodeFrame(frame).body);
+  return bytes === undefined ? [] : splitFrames(bytes).map((frame) => decodeFrame(frame).body);
 }
 
 describe('acknowledgements', () => {

@@ -1,7 +1,7 @@
 /** Shrinking in an invented guest: runs repeat exactly, but take seconds, and each change gives a new run. */
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { toRun } from '../../../../../harness/explore/shrink/runner.ts';
+import { toRunWithGuesses } from '../../../../../harness/explore/shrink/runner.ts';
 import { shrink } from '../../../../../harness/explore/shrink/shrink.ts';
 import { groupSteps, numberFaults } from '../../../../../harness/run/script/schedule.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
@@ -108,7 +108,7 @@ async function shrinkSteps(bug, special: Record<number, string>, { seed = '1', l
     runs.push(scenario);
     return Promise.resolve(change?.(outcome, scenario) ?? outcome);
   };
-  const stored = toRun(original, failed, GUEST);
+  const stored = toRunWithGuesses(original, failed, GUEST);
   const options = { testbed: {}, runtime: GUEST, stored, budgetMs: BUDGET_MS, now: () => now };
   const shrunk = await shrink(original, failed.failure, { width: 1, evaluate }, options);
   const families = shrunk.outcome.faults.map((fault) => fault.split(' ')[0]);

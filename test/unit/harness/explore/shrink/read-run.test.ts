@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readOutcome } from '../../../../../harness/explore/shrink/read-run.ts';
-import { toRun } from '../../../../../harness/explore/shrink/runner.ts';
+import { toRunWithGuesses } from '../../../../../harness/explore/shrink/runner.ts';
 import { madeUp } from '../scenarios.ts';
 
 describe('the guesses of a real run that never recovered', () => {
@@ -27,7 +27,9 @@ describe('the guesses of a real run that never recovered', () => {
       startedMs: 0,
     };
     const run = { directory: import.meta.dirname, record: { results, history, logs: {} } };
-    return toRun(planned, await readOutcome(run, kind), runtime).guesses.map(({ scenario }) => scenario);
+    return toRunWithGuesses(planned, await readOutcome(run, kind), runtime).guesses.map(
+      ({ scenario }) => scenario,
+    );
   }
 
   it('should list the requests that broke an invariant', async () => {

@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
 import {
-  awaitTurn,
+  lockResources,
   closeToDrivers,
   findTakenPorts,
 } from '../../../../../harness/external/pods/host-ports.ts';
@@ -37,7 +37,7 @@ describe("the ports of the user's own stack", () => {
     // Gives up as soon as it has to wait.
     const ask = (...things: string[]) => {
       const waiting = new AbortController();
-      return awaitTurn(things, { progress: () => waiting.abort(), signal: waiting.signal });
+      return lockResources(things, { progress: () => waiting.abort(), signal: waiting.signal });
     };
     const release = await ask(thing, thing);
     await assert.rejects(ask(thing, other).finally(release), /Interrupted while waiting/);

@@ -7,12 +7,12 @@ import * as fc from 'fast-check';
 import type { Json } from '../../../../../harness/base/json.ts';
 import {
   DamagedFrame,
-  damaged,
+  flipBodyBit,
   decodeFrame,
   encodeFrame,
   FRAME,
   FRAME_BYTES_MAX,
-  framesIn,
+  splitFrames,
   FrameSplitter,
 } from '../../../../../harness/node/network/frames.ts';
 
@@ -36,7 +36,7 @@ describe('frames', () => {
         const bytes = Buffer.concat(sent.map((body) => encodeFrame(FRAME.message, body)));
         const splitter = new FrameSplitter();
         const received = cut(bytes, sizes).flatMap((piece) =>
-          framesIn(splitter.push(piece)).map(decodeFrame),
+          splitFrames(splitter.push(piece)).map(decodeFrame),
         );
         assert.deepEqual(
           received,
@@ -62,7 +62,7 @@ describe('frames', () => {
     assert.deepEqual(decodeFrame(frame).body, { term: 3, entry: 'x' });
     await fc.assert(
       fc.property(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), (place) => {
-        const other = damaged(frame, place);
+        const other = flipBodyBit(frame, place);
         assert.equal(
           Buffer.compare(other.subarray(0, 9), frame.subarray(0, 9)),
           0,

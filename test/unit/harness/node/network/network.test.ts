@@ -13,7 +13,7 @@ import {
   decodeFrame,
   encodeFrame,
   FRAME,
-  framesIn,
+  splitFrames,
   FrameSplitter,
 } from '../../../../../harness/node/network/frames.ts';
 import { createLog } from '../../../../../harness/node/log.ts';
@@ -136,7 +136,7 @@ describe('peer network', () => {
     const splitter = new FrameSplitter();
     const acknowledged: number[] = [];
     sender.on('data', (chunk) => {
-      for (const { body } of framesIn(splitter.push(chunk)).map(decodeFrame))
+      for (const { body } of splitFrames(splitter.push(chunk)).map(decodeFrame))
         acknowledged.push((body as { bytes: number }).bytes);
     });
     const hello = encodeFrame(FRAME.hello, { from: 'a', to: 'b' });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { races } from '../../../../../harness/races/kind/checker.ts';
 import { requireEvidence } from '../../../../../harness/history/examined.ts';
-import { namedFailures } from '../../../../../harness/store/results.ts';
+import { nameFailuresOfCheck } from '../../../../../harness/store/results.ts';
 
 const PAIRS = [
   { requests: ['pay', 'pay'], state: 'passed', schedules: 3 },
@@ -38,7 +38,7 @@ const UNKNOWN_REASON = { requests: ['view'], sentence: 'view never succeeded' };
 const entry = (f, value) => ({ process: 'nemesis', type: 'info', f, value });
 const judge = (changes, services = { db: true }) =>
   requireEvidence(races.check([entry('races', { ...CLEAN, ...changes }), entry('services', services)]));
-const names = (verdict) => namedFailures({ checker: 'races', ...verdict });
+const names = (verdict) => nameFailuresOfCheck({ checker: 'races', ...verdict });
 
 describe('the checker of races', () => {
   it('should say what a pass has tried', () => {

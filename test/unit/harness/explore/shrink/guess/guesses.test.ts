@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { pickProblem } from '../../../../../../harness/explore/shrink/guess/pick-problem.ts';
-import { toRun } from '../../../../../../harness/explore/shrink/runner.ts';
+import { toRunWithGuesses } from '../../../../../../harness/explore/shrink/runner.ts';
 import { withRecordedOperations } from '../../../../../../harness/repro/run/recorded-scenario.ts';
 import { madeUp } from '../../scenarios.ts';
 import { listGuessed } from './guessing.ts';
@@ -82,7 +82,7 @@ describe('the guesses of a failed run', () => {
     const faults = [...scenario.faults, { id: 3, start: 19_900, end: 19_950, plan: kill('leader') }];
     const inSteps = { ...scenario, operations: undefined, steps: {}, faults };
     const evidence = { history, problems: [problem], kind: 'server' };
-    const asRun = toRun(inSteps, { evidence }, {}).scenario;
+    const asRun = toRunWithGuesses(inSteps, { evidence }, {}).scenario;
     assert.deepEqual([asRun.faults.length, asRun.steps.stepsMin], [3, 3]);
   });
 

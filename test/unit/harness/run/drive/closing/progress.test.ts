@@ -6,7 +6,7 @@ import type { FaultFamily } from '../../../../../../harness/cluster/fault.ts';
 import { clients, delay, op, repeat, sequence, untilOk } from '../../../../../../harness/generator/index.ts';
 import { isClient, type History } from '../../../../../../harness/history/operation.ts';
 import { findProgress, type ProgressStart } from '../../../../../../harness/history/progress.ts';
-import { unhealthyIn } from '../../../../../../harness/history/recovery.ts';
+import { findUnhealthyEntry } from '../../../../../../harness/history/recovery.ts';
 import { memoryRecorder } from '../../../../../../harness/history/recorder.ts';
 import { drive } from '../../../../../../harness/run/drive/drive.ts';
 import type { DriveOutcome } from '../../../../../../harness/run/drive/request.ts';
@@ -193,7 +193,7 @@ describe('progress phase', () => {
     cluster.states.set('n2', 'down');
     const { history, problems } = await driven(cluster);
     assert.equal(findProgress(history), undefined);
-    assert.deepEqual([unhealthyIn(history)?.value.nodes, problems], [['n2'], []]);
+    assert.deepEqual([findUnhealthyEntry(history)?.value.nodes, problems], [['n2'], []]);
   });
 
   it('should not leave a majority alone while a change of members is pending', async () => {

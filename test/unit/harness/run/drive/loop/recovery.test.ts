@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { Bell } from '../../../../../../harness/base/time.ts';
-import { waitsIn } from '../../../../../../harness/history/recovery.ts';
+import { listRecoveryWaits } from '../../../../../../harness/history/recovery.ts';
 import { Recovery } from '../../../../../../harness/run/drive/loop/recovery.ts';
 import { FakeCluster } from '../../../../../support/fake-cluster.ts';
 import {
@@ -90,7 +90,7 @@ describe('a stall', () => {
     const { history } = await driveToy({ schedule, plan, serve: failDuringFaults });
     assert.deepEqual(listTenths(history), [1, 11, 51, 52]);
     assert.deepEqual(
-      waitsIn(history).map(({ value }) => [value.stuck, Math.floor(toMs(value.limit) / 100)]),
+      listRecoveryWaits(history).map(({ value }) => [value.stuck, Math.floor(toMs(value.limit) / 100)]),
       [
         [undefined, 60],
         [undefined, 60],
@@ -111,7 +111,7 @@ describe('a stall', () => {
     const { history } = await driveToy({ schedule, plan, serve: ({ ms }) => (ms > 100 ? TIMED_OUT : OK) });
     assert.deepEqual(listTenths(history), [1, 11]);
     assert.deepEqual(
-      waitsIn(history).map(({ value }) => value.stuck),
+      listRecoveryWaits(history).map(({ value }) => value.stuck),
       [[]],
     );
   });
@@ -124,7 +124,7 @@ describe('a stall', () => {
       return ms - hitMs < 3000 ? TIMED_OUT : OK;
     };
     const { history } = await driveToy({ schedule: many, plan, serve: recoverSlowly });
-    assert.equal(Math.round(toMs(waitsIn(history).at(-1).value.limit) / 1000), 15);
+    assert.equal(Math.round(toMs(listRecoveryWaits(history).at(-1).value.limit) / 1000), 15);
   });
 });
 
