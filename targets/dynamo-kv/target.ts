@@ -96,8 +96,8 @@ export default defineTarget({
     'no member has missed a round': (statuses) =>
       Object.values(statuses).every(({ pending, members, epoch, era }) => {
         const isComparable = (node: NodeId): boolean => node in statuses && statuses[node]['epoch'] === epoch;
-        const isBehind = (node: NodeId): boolean => Number(statuses[node]['tookPart']) < Number(era) - 1;
-        return pending === true || !(members as readonly NodeId[]).filter(isComparable).some(isBehind);
+        const keepsUp = (node: NodeId): boolean => Number(statuses[node]['tookPart']) >= Number(era) - 1;
+        return pending === true || (members as readonly NodeId[]).filter(isComparable).every(keepsUp);
       }),
   },
   // Two nodes can still take a write, whichever they are.

@@ -51,7 +51,9 @@ export class Store extends Registers {
     always(this.#placement.view.epoch === newestEpoch, 'a node follows the newest view it knows');
     if (!isNew) return;
     const held = this.replica.keys();
-    const dropped = this.replica.retain((key) => this.#owns(key));
+    const dropped = this.replica.retain((key) =>
+      this.#placement.ownersOf(key).some((owners) => owners.includes(this.context.id)),
+    );
     const owned = held.filter((key) => this.#owns(key));
     always(owned.length === held.length - dropped, 'a node keeps exactly its own keys');
     sometimes(dropped > 0, 'a node drops keys after a change');

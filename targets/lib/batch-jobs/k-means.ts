@@ -96,7 +96,7 @@ function iterate(
   while (iterationsLeft > 0) {
     const numbered = pass(centres).toSorted(([a], [b]) => a - b);
     const clusters = numbered.map(([, cluster]) => cluster);
-    const centresWithPoints = centres.filter((_, index) => numbered.some(([used]) => used === index));
+    const centresWithPoints = numbered.flatMap(([index]) => centres.slice(index, index + 1));
     const newCentres = clusters
       .filter(({ distance }) => distance > 0)
       .sort((a, b) => b.distance - a.distance)

@@ -1,5 +1,5 @@
 /**
- * Lists the derived pairs of a test. "Derived pairs" in docs/reference/races.md#races-inside-tests has an example of each kind.
+ * Lists the derived pairs of a test. docs/reference/races.md#derived-pairs has an example of each kind.
  *
  * A race needs a request that bases a decision on data which the other request changes. The more of that the recorded
  * statements show, the higher is the pair's priority.
