@@ -18,8 +18,8 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base findings steps history node cluster platform programs simulator client generator databases external project ' +
-    'store run explore stock plan suite races tasks api',
+    'base findings steps history node cluster platform programs simulator client generator databases ' +
+    'external project store run explore stock plan suite races tasks api',
   'harness/base': 'threads loading secrets',
   'harness/cli': 'common',
   'harness/platform': 'docker',

@@ -148,7 +148,8 @@ function describeOtherSuite(
   const expectedCheckout =
     expected.commit === undefined ? undefined : { commit: expected.commit, dirty: false };
   const wanted = describeCommit(judged === undefined ? expectedCheckout : judged.checkout);
-  return `Run on a different commit: ${shards} tested ${describeCommit(header.checkout)}, not ${wanted}. ${START_FRESH}`;
+  const tested = describeCommit(header.checkout);
+  return `Run on a different commit: ${shards} tested ${tested}, not ${wanted}. ${START_FRESH}`;
 }
 
 export function describeCommit(checkout: Header['checkout']): string {

@@ -10,7 +10,8 @@ const NOTHING = Buffer.alloc(0);
 const PROTOCOL_VERSION = 3;
 /** A startup message begins with its length and the protocol's version, which have four bytes each. */
 const STARTUP = { versionOffset: 4, headerBytes: 8 };
-const HAS_TABLES = `SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE ${IS_APPLICATION_SCHEMA} LIMIT 1`;
+const HAS_TABLES = `SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE ${IS_APPLICATION_SCHEMA} LIMIT 1`;
 
 const quote = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 

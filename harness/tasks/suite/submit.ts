@@ -169,8 +169,10 @@ function whyForeign(local: Origin, { plan, checkout }: Origin, image: string): s
   const remedy = 'Rebuild the image from this commit, with a new tag';
   if (local.checkout !== undefined && checkout === undefined)
     return `the image ${image} does not say which commit it has. Set SPLITBRAIN_COMMIT in it`;
-  if (local.checkout !== undefined && checkout?.commit !== local.checkout.commit)
-    return `the image ${image} has ${describeCommit(checkout)}, and this is ${describeCommit(local.checkout)}. ${remedy}`;
+  if (local.checkout !== undefined && checkout?.commit !== local.checkout.commit) {
+    const commits = `${describeCommit(checkout)}, and this is ${describeCommit(local.checkout)}`;
+    return `the image ${image} has ${commits}. ${remedy}`;
+  }
   if (plan === local.plan) return undefined;
   return `the image ${image} differs from this directory in configuration, targets or splitbrain. ${remedy}`;
 }

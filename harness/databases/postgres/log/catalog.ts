@@ -119,7 +119,8 @@ export const RELATIONS = `
     ${SHAPE} AS shape, ${IS_LOGGED} AS "isLogged", is_chunk IS TRUE AS "isChunk", ${PUBLICATIONS} AS publications
   FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN _splitbrain.list_parts() part ON id = c.oid
     JOIN pg_class root ON root.oid = coalesce(part.root, pg_partition_root(c.oid), c.oid)
-  WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND (${IS_APPLICATION_SCHEMA} OR id IS NOT NULL) ORDER BY "isChunk", "sqlName"`;
+  WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND (${IS_APPLICATION_SCHEMA} OR id IS NOT NULL)
+  ORDER BY "isChunk", "sqlName"`;
 
 export const FUNCTIONS = `
   SELECT DISTINCT proname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE ${IS_APPLICATION_SCHEMA}
