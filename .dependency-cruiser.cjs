@@ -144,7 +144,7 @@ module.exports = {
         '^harness/(client/(client|connection)|cluster/(access|cluster|membership))\\.ts',
         '^harness/(node/(assertions|program)|external/clients/client)\\.ts',
         '^harness/run/target/(claim|define-target|define-workload|search-options|target|workload)\\.ts',
-        '^harness/base/(collections|json|random|fnv|errors|module-url|time|words|searching)\\.ts',
+        '^harness/base/(collections|json|random|fnv|errors|limits|module-url|time|words|searching)\\.ts',
       ],
     ),
     only(
