@@ -161,7 +161,6 @@ export function coverageLines(report: CoverageReport | undefined, room: number):
   ];
 }
 
-/** The `sometimes` that were never true, and the `always` that never ran. */
 export function assertionLines(counts: readonly AssertionCount[], room: number): string[] {
   return Object.entries({ sometimes: 'Never true', always: 'Never ran' }).flatMap(([wanted, label]) => {
     const ofKind = counts.filter(({ kind }) => kind === wanted);

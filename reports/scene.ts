@@ -112,7 +112,6 @@ function mapResponders(calls: readonly Call[], { exchanges }: Run): Map<number, 
   return responders;
 }
 
-/** The node that has really responded, or else the node that the history names. */
 export function findServingNode(call: Call, { responders }: Pick<Scene, 'responders'>): string | undefined {
   return responders?.get(call.invoke.index) ?? nodeOf(call);
 }

@@ -41,7 +41,6 @@ interface Hold {
   readonly to: number;
   /** When the instance got the lock. That is before `from` if a pause or a fault has interrupted the hold. */
   readonly grantedMs: number;
-  /** Whether the hold went on after a pause. */
   readonly isResumed: boolean;
 }
 

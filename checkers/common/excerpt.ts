@@ -15,7 +15,6 @@ const NEIGHBOURS = { items: 3, characters: 8 };
 type Sequence = string | readonly Json[];
 type Range = [from: number, to: number];
 
-/** The value around the item or character at this position. */
 export function showAround(value: Json, place: number): string {
   return showRanges(value, [[place, place + 1]]);
 }
@@ -89,7 +88,6 @@ function showRanges(value: Json, ranges: readonly Range[]): string {
   }
 }
 
-/** Adds the neighbours to each range, and merges the ranges that then touch. */
 function widen(ranges: readonly Range[], neighbours: number): Range[] {
   const merged: Range[] = [];
   for (const [from, to] of ranges.toSorted((a, b) => a[0] - b[0])) {

@@ -5,7 +5,6 @@ export interface LoggedEntry {
   readonly entry: LogEntry;
 }
 
-/** The entries with this event in the logs of all nodes, node by node. */
 export function listLogged(logs: CheckContext['logs'], event: string): LoggedEntry[] {
   return Object.entries(logs).flatMap(([node, log]) =>
     log.filter((entry) => entry.event === event).map((entry) => ({ node, entry })),

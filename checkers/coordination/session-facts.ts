@@ -54,7 +54,6 @@ export interface Listed {
   readonly session: string;
 }
 
-/** A list of the nodes under one key. */
 export interface Listing {
   readonly call: Call;
   readonly invoked: Operation;

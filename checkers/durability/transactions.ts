@@ -37,7 +37,6 @@ interface Key {
   isList: boolean;
   /** In order of invocation. */
   readonly writes: Write[];
-  /** The latest step on the key. */
   latest?: Access;
   /** The last read by a committed transaction that does not write the key. */
   lastRead?: Access;

@@ -78,7 +78,6 @@ export function cycleName(kind: CycleKind, order: KnownOrder, hasPredicate: bool
 /** The kinds of cycles that a search looks for, the worst first. */
 export type CycleKind = 'G0' | 'G1c' | 'G-single' | 'G-nonadjacent' | 'G2';
 
-/** A cycle's name, and the weakest levels that it rules out. */
 export interface CycleName {
   readonly name: string;
   readonly excludes: readonly Level[];
@@ -109,13 +108,11 @@ export const FORBIDDEN_BY: Readonly<Record<CycleKind, Readonly<Record<KnownOrder
   G2: { none: 'serializable', session: 'strong-session-serializable', 'real-time': 'strict-serializable' },
 };
 
-/** The order of transactions that the name's suffix stands for. */
 export function orderIn(name: string): KnownOrder {
   if (name.endsWith('-realtime')) return 'real-time';
   return name.endsWith('-process') ? 'session' : 'none';
 }
 
-/** The name without its suffixes. */
 export function plainName(name: string): string {
   return name.replace(/(-item)?(-process|-realtime)?$/, '');
 }

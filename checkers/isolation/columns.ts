@@ -11,7 +11,6 @@ export class Ints {
     this.#values = new Int32Array(Math.max(capacity, FIRST_CAPACITY));
   }
 
-  /** Adds a value and returns its index. */
   push(value: number): number {
     if (this.length === this.#values.length) this.#grow();
     this.#values[this.length] = value;
@@ -98,14 +97,12 @@ export function sortedBy(column: Int32Array, starts: Int32Array, values: Int32Ar
   return sorted;
 }
 
-/** The values at these places. */
 export function gather(values: Int32Array, places: Int32Array): Int32Array {
   const found = new Int32Array(places.length);
   for (let at = 0; at < places.length; at++) found[at] = values[places[at]];
   return found;
 }
 
-/** The place of each number in a permutation. */
 export function inverse(permutation: Int32Array): Int32Array {
   const places = new Int32Array(permutation.length);
   for (let place = 0; place < permutation.length; place++) places[permutation[place]] = place;

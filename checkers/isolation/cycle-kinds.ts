@@ -61,7 +61,6 @@ export function* findCycles(parts: CyclicParts, context: CycleSearchContext): Ge
   const { asked, isWanted, lost, withoutPhantoms } = context;
   /** Each cycle found so far, with all kinds that it implies. */
   const foundSoFar: { readonly cycle: Cycle; readonly names: ReadonlySet<string> }[] = [];
-  // The levels that are ruled out already.
   const excluded = new Set(lost.size > 0 ? LOST_UPDATE.flatMap(strongerThan) : []);
   const orders: KnownOrder[] = asked === 'none' ? ['none'] : ['none', asked];
   for (const order of orders) {

@@ -155,14 +155,12 @@ export function strongerThan(level: Level): readonly Level[] {
   return levels.filter((other) => weakerThan(other).includes(level));
 }
 
-/** The minimal levels among these: no other one in the list is weaker. */
 export function weakestOf(candidates: readonly Level[]): readonly Level[] {
   return candidates.filter(
     (level) => !weakerThan(level).some((other) => other !== level && candidates.includes(other)),
   );
 }
 
-/** The maximal levels among these: no other one in the list is stronger. */
 export function strongestOf(candidates: readonly Level[]): readonly Level[] {
   return candidates.filter(
     (level) => !candidates.some((other) => other !== level && weakerThan(other).includes(level)),

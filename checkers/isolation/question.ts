@@ -15,7 +15,6 @@ export interface Question {
   judge(levels: Readonly<Record<Level, Validity>>, anomalies: readonly Anomaly[]): Validity;
   /** The weakest levels that forbid the requested kinds of cycles. Empty if the question is about levels. */
   readonly anomalyLevels: readonly Level[];
-  /** Whether the answer depends on how transactions depend on each other. */
   readonly needsDependencies: boolean;
   /** Whether the anomaly makes the verdict false. */
   forbids(anomaly: Anomaly): boolean;

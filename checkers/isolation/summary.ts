@@ -33,7 +33,6 @@ export function summaryOf(asked: readonly Level[], outcome: Outcome): string {
   return `The history ${answer}.${hasNothingToAdd ? '' : describeOtherLevels(outcome)}`;
 }
 
-/** Which other levels hold, and which do not. */
 function describeOtherLevels({ strongest, violated, isComplete }: Outcome): string {
   const failing = violated.map(({ level }) => level);
   if (!isComplete) {

@@ -14,7 +14,6 @@ export type SearchedPattern = VersionOrderProblem['forbids'];
 
 const NO_COMPONENT = -1;
 
-/** Whether some key has two versions or more whose order is unknown. */
 export function hasUnknownOrder({ keys, first, ordered }: Versions): boolean {
   for (let key = 0; key < keys; key++) if (first[key + 1] - ordered[key] > 1) return true;
   return false;
@@ -114,7 +113,6 @@ function collectCertainEdges(
   return { from: edges.from.values, to: edges.to.values, kind: Uint8Array.from(edges.kind.values) };
 }
 
-/** The transactions to which a junction leads. */
 function transactionsBehind(
   part: CyclicPart,
   junction: number,

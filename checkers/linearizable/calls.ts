@@ -139,7 +139,6 @@ export class Calls {
     return this.range(0, this.length - calls.length);
   }
 
-  /** Reorders the calls in place. */
   reorder(order: Int32Array): this {
     const spare = new Float64Array(this.length);
     for (const name of COLUMNS) {
@@ -149,7 +148,6 @@ export class Calls {
     return this;
   }
 
-  /** A copy of only these calls, in this order. */
   pick(calls: ArrayLike<number>): Calls {
     const picked = newColumns(calls.length);
     const places = calls instanceof Int32Array ? calls : new Int32Array(calls);

@@ -5,7 +5,6 @@ import { TIMED_OUT } from '../../harness/history/time-up.ts';
 
 export const DEFAULT_TIMEOUT_MS = 60_000;
 export const DEFAULT_MEMORY_BYTES = 2 ** 30;
-/** Why a search has ended without a verdict. */
 export const GAVE_UP = {
   deadline: `${TIMED_OUT} before all operation orders were tried`,
   steps: `${TIMED_OUT} before all operation orders were tried`,

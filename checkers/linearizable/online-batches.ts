@@ -87,7 +87,6 @@ export class BatchedLinearizability extends OnlineLinearizability {
     return openCalls === 0 || this.#batches % this.#limits.busyBatches === 0;
   }
 
-  /** Decides the entries of one key, within the limit on steps. */
   #decide(entries: History): 'passes' | 'fails' | 'too hard' {
     const { model, split = true } = this.#options;
     const recorded = recordCalls(entries, model);
@@ -111,7 +110,6 @@ export class BatchedLinearizability extends OnlineLinearizability {
     return undefined;
   }
 
-  /** Removes the stored entries of a key, and returns them. */
   #take(name: string): Operation[] {
     const entries = this.#unpacked.get(name)?.slice() ?? unpack(this.#packed.get(name) ?? []);
     if (this.#unpacked.delete(name)) this.#unpackedEntries -= entries.length;

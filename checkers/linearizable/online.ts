@@ -41,7 +41,6 @@ interface Waiting {
 /** Largest number of keys with an active frontier. The others are suspended. */
 const ACTIVE_MAX = 256;
 
-/** One key: its frontier, and its waiting entries. */
 class LiveKey {
   readonly key: Json | undefined;
   readonly #model: StartedModel;

@@ -79,7 +79,6 @@ export function searchPart(
   }
 }
 
-/** The outcome of a search that ended before it found anything. */
 export function emptyOutcome(why: string, limit?: Limit): PartOutcome {
   return { ...BLANK, why, limit };
 }

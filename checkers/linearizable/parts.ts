@@ -163,7 +163,6 @@ class PartsSearch {
     this.#request.onProgress?.({ parts: this.#parts.length, decided: this.#decided, invalid: this.#invalid });
   }
 
-  /** Whether there is time for other threads, or for another round. */
   get #hasTimeLeft(): boolean {
     return this.#deadline.remainingMs > THREAD_MS_MIN;
   }

@@ -11,7 +11,6 @@ import { ILLEGAL, StateMachine } from './state-machine.ts';
 /** For each key, the number of its state in the machine of that key. */
 type States = readonly number[];
 
-/** The keys of an object, each with its own state machine. */
 class Keys {
   readonly machines: StateMachine[] = [];
   readonly #places = new Map<string, number>();
@@ -60,7 +59,6 @@ export function productModel(model: Model, init: Json | undefined, names: readon
   };
 }
 
-/** Combines a separate `Foresight` for each key. */
 function foreseeKeys(keys: Keys, operations: readonly ModelOperation[]): Foresight<States> {
   const foresights = keys.machines.map(({ model }, place) => {
     return model.foresee?.(operations.filter((operation) => keys.placeOf(operation) === place));

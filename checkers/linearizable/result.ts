@@ -194,7 +194,6 @@ function windowOf({ columns }: Calls, calls: readonly number[]): readonly [numbe
   return [from, Math.max(from, returnedAt[calls[0]])];
 }
 
-/** One sentence on the whole history: what was checked, and the verdict. */
 export function summaryOf({ valid, model, operations, keys, why }: LinearizableResult): string {
   if (why !== null) return `Not checked: ${why}.`;
   const total = plural(operations, 'operation');
@@ -336,7 +335,6 @@ function describeLongestOrder({ explained, completed, last }: KeyResult, quote: 
   return `${order} covers ${covered} and ends with ${quote(end)}`;
 }
 
-/** The operations that could have come next instead, but cannot. */
 function describeAlternatives(alternatives: readonly OperationEvidence[], quote: Quoter): string {
   const more = alternatives.length - OTHERS_SHOWN;
   const named = alternatives.slice(0, OTHERS_SHOWN).map(quote).join('; ');

@@ -60,7 +60,6 @@ export interface Search {
   advance(paused: () => boolean): Decision | undefined;
   /** Number of configurations reached so far. A configuration is a set of calls that took effect, and a state. */
   readonly configurations: number;
-  /** Approximate memory in bytes. */
   readonly bytes: number;
   /** Number of returns that some order gets past. Comparable only between searches of the same kind. */
   readonly position: number;
@@ -81,7 +80,6 @@ export interface Search {
 export interface SearchLimits {
   /** Milliseconds until the deadline. Called now and then. */
   readonly remainingMs: () => number;
-  /** Memory limit for remembered configurations and states, in bytes. */
   readonly memoryBytes: number;
   /** Largest number of steps (state-machine.ts). Default: no limit. */
   readonly steps?: number;

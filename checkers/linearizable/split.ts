@@ -145,7 +145,6 @@ function sortByPart(calls: Calls, partOfCall: Int32Array, starts: Int32Array): C
   return calls.reorder(order);
 }
 
-/** A model with its initial state. */
 export interface StartedModel {
   readonly model: Model;
   readonly init: Json | undefined;

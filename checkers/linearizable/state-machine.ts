@@ -36,7 +36,6 @@ const STATE_BYTES = 200;
  */
 const COMPUTED_STEP_COST = 10;
 const CHARACTERS_PER_STEP = 2;
-/** Approximate number of characters of a list item. */
 const CHARACTERS_PER_ITEM = 8;
 /**
  * Number of cached steps. It matches the size of processor caches: computing a step again costs less than missing the
@@ -105,7 +104,6 @@ export class StateMachine {
     this.initial = this.#intern(guarded(model, 'init', undefined, () => model.init(init)));
   }
 
-  /** The initial state, as the model gave it. */
   get initialValue(): unknown {
     return this.#states[this.initial];
   }
@@ -156,7 +154,6 @@ export class StateMachine {
     this.#classesOfCalls.set(selection, shared);
   }
 
-  /** The class of the same operation with an unknown result. */
   withoutResult(operationClass: number): number {
     const operation = this.#operations[operationClass];
     return (this.#resultlessClasses[operationClass] ??= this.classOf({ ...operation, result: undefined }));
@@ -211,7 +208,6 @@ export class StateMachine {
     return guarded(this.model, 'describeState', undefined, () => describeState(this.model, stored));
   }
 
-  /** The model's own reason why it rejects this step, if it gives one. */
   findRejection(state: number, operationClass: number): string | undefined {
     const operation = this.#operations[operationClass];
     const outcomes = this.valuesOf(state).map((value) =>

@@ -51,7 +51,6 @@ export class StepTable {
     }
   }
 
-  /** Forgets all pairs and frees their memory. */
   clear(): void {
     this.#states = new Int32Array(INITIAL_SLOTS).fill(EMPTY);
     this.#classes = new Int32Array(INITIAL_SLOTS);

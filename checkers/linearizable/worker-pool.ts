@@ -18,7 +18,6 @@ import type { Part } from './split.ts';
 import { NIL, type ValueList } from '../common/values.ts';
 import { TIMED_OUT } from '../../harness/history/time-up.ts';
 
-/** Milliseconds between checks of the deadline. */
 const POLL_MS = 20;
 const TERMINATED = `${TIMED_OUT}, and its worker thread had to be terminated`;
 /** A thread's heap in addition to the memory limit of its search. With too little to start, it kills the process. */
@@ -48,7 +47,6 @@ export interface PoolRequest extends Omit<WorkerStart, 'deadline'> {
   readonly deadline: Deadline;
   /** Milliseconds after the deadline at which a thread that has not answered is ended. */
   readonly graceMs: number;
-  /** Called with each part's position and outcome, as they come. */
   readonly onOutcome: (position: number, outcome: PartOutcome) => void;
 }
 

@@ -78,7 +78,6 @@ function findBlindAcks(calls: readonly Call[]): Set<Call> {
   return blind;
 }
 
-/** Records who got and who took each message. */
 function recordDeliveries(calls: readonly Call[], messages: Elements<Message>, acks: Acks): void {
   for (const dequeue of succeeded(calls, 'dequeue')) {
     const result = resultOf(dequeue.completion);

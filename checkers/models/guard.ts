@@ -14,7 +14,6 @@ export class ModelError extends Error {
   override readonly name = 'ModelError';
 }
 
-/** The history has an operation whose function the model does not have. */
 export class UnknownFunctionError extends UsageError {
   readonly f: string;
 
@@ -52,7 +51,6 @@ export function errorOfModel(
   });
 }
 
-/** Throws a UsageError unless the model has the function of this operation. */
 export function refuseUnknown(model: Model, { f, invoked }: Pick<PlacedOperation, 'f' | 'invoked'>): void {
   if (Object.hasOwn(model.operations, f)) return;
   const known = Object.keys(model.operations).join(', ');

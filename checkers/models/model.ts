@@ -186,7 +186,6 @@ export function describeState(model: Model, state: unknown): string {
   return model.describeState === undefined ? show(state as Json) : model.describeState(state);
 }
 
-/** The argument of `cas`. Throws a UsageError if it is not a pair. */
 export function pairOf(operation: ModelOperation): readonly [Json, Json] {
   const { argument, f } = operation;
   if (Array.isArray(argument) && argument.length === 2) return argument as unknown as readonly [Json, Json];

@@ -31,7 +31,6 @@ const WRONG_RESULT: Json = ['never written'];
 export class Sample {
   /** For each function, the outcome of its first trial, how many trials there were, and whether all agreed. */
   readonly trials = new Map<string, { readonly observes: boolean; count: number; allAgree: boolean }>();
-  /** The observing operations so far. */
   count = 0;
 }
 

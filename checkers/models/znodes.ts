@@ -105,7 +105,6 @@ function setOrDelete(parent: Parent, operation: ModelOperation, request: Request
   return { ...after, nodes: { ...others, [request.name]: { data: request.data, version, zxid } } };
 }
 
-/** Whether a `get` of this node may have this result. */
 function mayReturn(node: Node | undefined, result: Json): boolean {
   if (node === undefined || !isJsonObject(result)) return node === undefined && result === null;
   const { data = null, version, zxid } = result;

@@ -87,7 +87,6 @@ function collectInstances(history: History, logs: Readonly<Record<string, readon
 const indicesOf = (calls: readonly (Call | undefined)[]): number[] =>
   entriesOf(calls.filter((call) => call !== undefined));
 
-/** The first call by which a client learned a value. */
 const findFirstCall = (sightings: readonly Sighting[] = []): Sighting['call'] =>
   sightings.find(({ call }) => call !== undefined)?.call;
 

@@ -34,7 +34,6 @@ function describeTime(entry: AssertionEntry, startedMs: number | undefined): str
   return ms < 0 ? ' before the test began' : ` after ${formatDuration(ms)}`;
 }
 
-/** Explains a failed `always` from the log of its node. */
 function explainLogged(node: string, entry: AssertionEntry, startedMs: number | undefined): Problem {
   const { name } = entry;
   const at = typeof entry['at'] === 'string' ? entry['at'] : undefined;
@@ -75,7 +74,6 @@ function explainRecorded({
   return { ...problem, window, nodes: Object.keys(statuses) };
 }
 
-/** The first failure of each `always` in a client. */
 function findClientFailures(history: History): Problem[] {
   const problems = new Map<string, Problem>();
   for (const entry of history) {

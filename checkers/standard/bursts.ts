@@ -17,7 +17,6 @@ export interface EndedCall {
 }
 
 export interface Burst {
-  /** The completions with errors. */
   readonly errors: Set<Operation>;
   /** Whether the node was seen to serve again. */
   readonly hasEnded: boolean;

@@ -126,7 +126,6 @@ function entryWords({ line, entry }: Match): string {
   return `line ${line}: ${stack}\n${canonical(Object.fromEntries(otherFields))}`;
 }
 
-/** The first matches, without those that only repeat an earlier one. */
 function distinct(found: readonly Match[]): Match[] {
   const alike = Map.groupBy(found, ({ entry }) => canonical({ ...entry, time: null, stack: null, at: null }));
   return [...alike.values()].slice(0, MATCHES_SHOWN).map(([first]) => first);

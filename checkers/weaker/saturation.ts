@@ -75,7 +75,6 @@ const nameOf = (object: number, value: Json): string => `${object} ${canonical(v
 /** The values of all objects, by `nameOf`. */
 interface Values {
   readonly writers: ReadonlyMap<string, number>;
-  /** The values that a completed call read. */
   readonly seen: ReadonlySet<string>;
   /** The objects on which some read does not identify its write. */
   readonly ambiguous: Set<number>;
@@ -105,7 +104,6 @@ function indexValues(problem: SequentialProblem, accesses: readonly (Access | un
   return { writers, seen, ambiguous };
 }
 
-/** Whether the call's object has this initial value. */
 function isInitialValue({ calls, object, machines }: SequentialProblem, call: number, value: Json): boolean {
   const machine = machines[object[call]];
   const key = calls[call].key;

@@ -16,7 +16,6 @@ import { isCompleted, sessionCount, type SequentialProblem } from './sequential-
 export interface SequentialLimits {
   /** Milliseconds until the deadline. Called now and then. */
   readonly remainingMs: () => number;
-  /** Memory limit for configurations and states, in bytes. */
   readonly memoryBytes: number;
 }
 
@@ -165,14 +164,12 @@ class Progress {
     return next;
   }
 
-  /** The session's next call, or NOTHING. */
   #next(session: number): number {
     const { starts } = this.#problem;
     const call = starts[session] + this.#positions.get(session);
     return call < starts[session + 1] ? call : NOTHING;
   }
 
-  /** Whether the known constraints allow the call now. */
   #mayCome(call: number): boolean {
     if (this.#saturation === undefined) return true;
     const { before, readsFrom } = this.#saturation;

@@ -94,7 +94,6 @@ const NOTHING_FOUND: Found = {
   configurations: 0,
 };
 
-/** The next completed call of each session after this order. */
 function nextCalls(problem: SequentialProblem, order: readonly number[]): ClientCall[] {
   const positions = problem.starts.slice(0, sessionCount(problem));
   for (const call of order) positions[problem.session[call]]++;
@@ -118,7 +117,6 @@ function describeOutcome(
 
 type Step = NonNullable<Saturation['cycle']>[number];
 
-/** The cycle, with consecutive steps along one session's order merged into one. */
 function mergeSessionSteps(cycle: readonly Step[]): Step[] {
   const isSessionOrder = ({ reason }: Step): boolean => reason.why === 'session order';
   // Begin outside a session's order, so that no run of such steps wraps around the end of the list.

@@ -37,7 +37,6 @@ export interface CounterOptions {
   readonly init?: Decimal;
 }
 
-/** The minima of all suffixes of a growing list of numbers. */
 class SuffixMinima {
   /** The numbers that are smaller than all later ones, and their positions. */
   readonly #places: number[] = [];
@@ -113,7 +112,6 @@ export function numberIn(value: Json, index: number): Decimal {
 }
 
 const SIGNS: Readonly<Record<string, number>> = { add: 1, increment: 1, decrement: -1 };
-/** The functions that change a counter. */
 export const COUNTING: readonly string[] = Object.keys(SIGNS);
 
 /** The number that a call adds. Undefined for a read. */

@@ -13,7 +13,6 @@ export class Batches {
   readonly areDequeued: boolean;
   /** Whether lists count as elements, though all of them could be batches. */
   readonly areAmbiguous: boolean;
-  /** Whether enqueued lists are batches. */
   readonly #areEnqueued: boolean;
   /** The enqueued lists that may be elements. */
   readonly #lists: ReadonlySet<string>;

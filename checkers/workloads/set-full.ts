@@ -56,7 +56,6 @@ interface Gap {
 }
 
 export class Member extends Element {
-  /** The first read to return that shows the element. */
   firstShown: Answered | undefined;
   /** A read that shows it twice. */
   doubled: Answered | undefined;

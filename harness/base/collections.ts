@@ -1,6 +1,5 @@
 /** Helpers for maps and arrays. Browser scripts use them, so they must not depend on Node. */
 
-/** Appends the item to the list of its key, for groups that grow one item at a time. */
 export function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [item]);

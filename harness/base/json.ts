@@ -12,12 +12,10 @@ export type Json = null | boolean | number | string | readonly Json[] | { readon
 /** A read-only JSON object. */
 export type JsonObject = Readonly<Record<string, Json>>;
 
-/** Whether the value is a JSON object: not null, and not an array. */
 export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The value if it is a list, otherwise an empty list. */
 export function asList(value: Json | undefined): readonly Json[] {
   return Array.isArray(value) ? (value as readonly Json[]) : [];
 }

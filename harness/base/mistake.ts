@@ -8,7 +8,6 @@ import { getOrInsert } from './collections.ts';
 import { UsageError, isFetchFailure, messageOf } from './errors.ts';
 import { type ScriptLocation, type StackFrame, placeName, sourceOf, userPlaceIn } from './stack.ts';
 
-/** The global name under which the debugger finds the function. */
 const GLOBAL_NAME = 'splitbrainSubject';
 
 /** Error types that the JavaScript engine throws for programming mistakes. Other code rarely throws them. */
@@ -20,7 +19,6 @@ const PROGRAMMING_ERRORS: ReadonlySet<string> = new Set([
 ]);
 
 const placesByFunction = new WeakMap<object, string>();
-/** The URLs of the scripts that the inspector has listed, by id. */
 const scriptUrls = new Map<string, string>();
 
 /**

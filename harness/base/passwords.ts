@@ -99,7 +99,6 @@ const AFTER_COLON = new RegExp(
 /** Shorter cookies and words of headers are settings, such as a language. */
 const HEADER_SECRET_LENGTH_MIN = 8;
 
-/** Whether values under this name can be secret. */
 export function namesSecret(name: string): boolean {
   return STEM.test(name) && NAMES_SECRET.test(name);
 }
@@ -193,7 +192,6 @@ export type Replace = (secret: string, name: string) => string;
 
 const mask: Replace = () => HIDDEN;
 
-/** Hides the secrets that a text names. */
 export function hidePasswords(text: string, replace = mask): string {
   if (!mayNameSecret(text)) return text;
   const hide = (name: string, value: string): string =>

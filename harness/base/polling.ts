@@ -23,7 +23,6 @@ export async function poll<T>(
   }
 }
 
-/** Whether the condition becomes true in time. */
 export function eventually(condition: () => boolean | Promise<boolean>, polling: Polling): Promise<boolean> {
   return poll(condition, (holds) => holds, polling);
 }

@@ -30,7 +30,6 @@ const FNV_PRIME = 0x01000193;
 /** The standard FNV offset basis, and two more for the other two words of state. */
 const FNV_BASES = { a: 0x811c9dc5 | 0, b: 0x9e3779b9 | 0, c: 0x85ebca6b | 0 };
 
-/** Derives all kinds of draws from random bits. */
 export abstract class RandomStream implements Random {
   /** 32 random bits, as an unsigned integer. */
   protected abstract bits(): number;

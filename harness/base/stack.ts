@@ -6,7 +6,6 @@ import { findSourceMap } from 'node:module';
 import { sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** A line of code on the stack. */
 export interface StackFrame {
   /** Empty for a function without a name. */
   readonly function: string;
@@ -117,7 +116,6 @@ export function userPlaceIn(stack: string): StackFrame | undefined {
   return framesIn(stack).find((place) => !isOfHarness(place) && !isOfPackage(place));
 }
 
-/** The path of a module, given as URL or as path. */
 export function pathOf(file: string): string {
   return file.startsWith('file:') ? fileURLToPath(file) : file;
 }

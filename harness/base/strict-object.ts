@@ -5,7 +5,6 @@ import { didYouMean } from './errors.ts';
 /** Fields that splitbrain adds to the description of a system. No message offers them to the user. */
 const INTERNAL = ['kind', 'locate', 'findServer', 'main', 'runs', 'container'];
 
-/** An object with these fields and no others. */
 export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
   const names = Object.keys(fields).filter((name) => !INTERNAL.includes(name));
   return z.strictObject(fields, {

@@ -51,7 +51,6 @@ export function whenAborted(signal: Interruption, listener: () => void): void {
   else signal.addEventListener('abort', listener);
 }
 
-/** A clock that callers can wait on. */
 export interface Time {
   /** The whole nanoseconds since this clock was created. */
   now(): number;
@@ -106,7 +105,6 @@ export function startTimer(ms: number, run: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-/** Waits in real time; see `Time.sleep`. */
 export function sleep(ms: number, signal?: Interruption): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) {

@@ -188,7 +188,6 @@ export interface ClientSockets {
   hasSent(knownRequests?: number): boolean;
   /** The sockets that have sent and received since the latest step began, except those that carry HTTP/1. */
   listTraffic(): CountedTraffic[];
-  /** Ends the sockets that the client left open. */
   destroy(): void;
 }
 
@@ -202,7 +201,6 @@ export interface ClientTrouble {
   readonly delayMs: number;
 }
 
-/** What the proxies have counted during a `ClientTrouble`. */
 export interface TroubleTally {
   /** The requests that the fault could have affected. */
   readonly requests: number;
@@ -280,6 +278,5 @@ export interface SystemAccess {
   describeInstance?(address?: string): InstanceSettings;
   /** Passes on what the nodes report, beginning with any earlier events, until the returned function is called. */
   listen?(listener: (event: BackgroundEvent) => void): () => void;
-  /** Runs `close` before the cluster stops. */
   onStop?(close: () => Promise<void>): void;
 }

@@ -142,7 +142,6 @@ export interface Application {
   drop(instance: NodeId): Promise<void>;
   /** The names of the statements with which instances had looked for jobs before the first `steer`. */
   listEarlyPolls(): Promise<string[]>;
-  /** The nodes that have connected to a proxy. */
   listCallers(): Promise<NodeId[]>;
   /** The statements since `steer`, as one trace for each of `services`. */
   takeTraces(): Promise<Trace[]>;

@@ -31,7 +31,6 @@ export function linkName({ from, to }: Link): string {
   return `${from}>${to}`;
 }
 
-/** Every directed link between two of these nodes. */
 export function allLinks(nodes: readonly NodeId[]): Link[] {
   return nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => ({ from, to })));
 }

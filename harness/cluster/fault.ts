@@ -83,7 +83,6 @@ export interface Fault {
   heal(): Promise<Confirmation>;
 }
 
-/** Why a fault that is aimed at the leader is skipped. */
 export const NO_LEADER = 'no node says that it leads';
 
 /** Splits `loss@leader` into the kind and the nodes to aim at. */

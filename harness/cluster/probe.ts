@@ -88,7 +88,6 @@ export interface PingWaits {
   readonly ignoresLateness?: boolean;
 }
 
-/** The total of `countPingsOnEach` over all links. */
 export async function countPings(...pings: Parameters<typeof countPingsOnEach>): Promise<PingCounts> {
   return addPings(await countPingsOnEach(...pings));
 }

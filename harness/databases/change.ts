@@ -101,17 +101,14 @@ export interface StoredRow {
   remove(): Promise<boolean>;
 }
 
-/** The most rows that `SqlLog.listRows` returns. */
 export const LISTED_ROWS_MAX = 100;
 
-/** The log of a database with tables and transactions. */
 export interface SqlLog extends ServiceLog {
   readonly schema: Schema;
   /** Disconnects from the databases that the statement names, so that it can drop or copy them. `mark` reconnects. */
   release?(statement: string): Promise<void>;
   /** The rows that were written last, the latest first. Of several tables with this name, it takes the newest. */
   listRows(table: string, database: string | undefined): Promise<StoredRow[]>;
-  /** Whether one of these backends waits for a lock. */
   isBlocked(backends: readonly number[]): Promise<boolean>;
   /** Makes the backend wait after its next write, before it can commit, until the returned function is called. */
   holdCommit(backend: number): Promise<() => Promise<void>>;

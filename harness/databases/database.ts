@@ -33,7 +33,6 @@ export interface DatabaseKind {
 /** What differs between the servers that the simulator runs (simulated/servers). */
 export interface ServerKind {
   readonly stopSignal: 'SIGINT' | 'SIGTERM';
-  /** Sets up a server in an empty directory. */
   install(program: ServerProgram, site: ServerSite): Installation;
   /** Replaces the parts of the server's output that differ between runs. It gets one connection's bytes of one turn. */
   readonly rewriteOutput?: (bytes: Buffer) => Buffer;

@@ -20,7 +20,6 @@ export interface Framed {
   readonly database?: string | undefined;
 }
 
-/** A reply as data, and as text for reports. */
 export interface Outcome {
   readonly reply: Reply;
   /** In a few words: `UPDATE 1`, `error: deadlock detected`. */
@@ -103,7 +102,6 @@ export class ByteFraming implements Framing {
   }
 }
 
-/** A value as a part of a statement's text. */
 export function showValue(bytes: Buffer): string {
   const text = decodeIfText(bytes.subarray(0, VALUE_MAX), bytes.length > VALUE_MAX);
   if (text === undefined) return '(binary)';

@@ -69,7 +69,6 @@ export function findExecutable(
   throw new MissingPackage(message, { name: debianPackage, version: version?.toString() });
 }
 
-/** A server's program on this machine. */
 export interface InstalledServer {
   readonly product: string;
   readonly version: string;

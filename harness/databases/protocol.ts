@@ -13,7 +13,6 @@ export interface WireProtocol {
   readonly dataKind: Change['kind'];
   /** Whether a trace labels the bytes before the first statement as a login. */
   readonly showsLogin?: boolean;
-  /** Creates the parser for one connection. */
   createFraming(getEffects?: GetEffects): Framing;
   /** Takes the `text` and the `source` that the framing has returned for a statement. */
   readTraits(text: string, source: string | undefined): Traits;

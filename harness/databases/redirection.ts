@@ -31,7 +31,6 @@ export interface Redirection {
   readonly portVariable?: string;
   /** Matches the paths of its Unix sockets. */
   readonly socketPaths?: RegExp;
-  /** Matches the names of its server processes. */
   readonly serverPrograms?: RegExp;
   /** True if a connection with TLS has no plain bytes at all, so that only the server's process can identify it. */
   readonly hidesBehindTls?: boolean;

@@ -5,7 +5,6 @@
 import type { UsageError } from '../base/errors.ts';
 import type { NodeId } from '../node/program.ts';
 
-/** How a local process is started. */
 export interface ProcessStart {
   readonly command: string;
   readonly args: readonly string[];
@@ -16,11 +15,9 @@ export interface ProcessStart {
 export interface BarrierSite {
   /** The `state` that all functions of the target get. It tells their calls from those for another cluster. */
   readonly state: object;
-  /** Whether the target's programs are local processes. */
   readonly isLocal: boolean;
   /** Each `host:port` that leads to a node. Only asked once a program has started. */
   readonly listAddresses: () => readonly string[];
-  /** Gets the error for a connection that was refused. */
   readonly onRefusal: (error: UsageError) => void;
 }
 
@@ -29,7 +26,6 @@ export interface EnclosedNode {
   readonly isMigration: boolean;
   /** Whether the barrier also holds the node's changes of files. */
   readonly guardsFiles: boolean;
-  /** The node's private directory. */
   readonly directory: string;
   /** The ports on loopback that belong to the cluster. */
   readonly ownPorts: readonly number[];

@@ -21,7 +21,6 @@ export interface AllAddresses extends NodeAddresses {
   readonly published?: readonly string[];
 }
 
-/** A node that did not get ready. */
 export interface Unready {
   readonly node: NodeId;
   /** Whether the time ran out. Otherwise the program has exited. */
@@ -43,7 +42,6 @@ export interface Site {
   readonly explain: (unready: Unready) => Error;
   /** Undefined unless the user's programs must be kept from the user's own databases. */
   readonly findBarrier: () => Barrier | undefined;
-  /** Aborts when the cluster is stopped, which may happen while it starts. */
   readonly stopped: AbortSignal;
 }
 
@@ -72,7 +70,6 @@ export interface Deployment
   readClock?(node: NodeId): number;
   /** Why faults of the links cannot have reached the nodes' traffic. Absent where no traffic can get around them. */
   findLinkMiss?(): Miss | undefined | Promise<Miss | undefined>;
-  /** Whether the node's data directory has a file. */
   hasFiles?(node: NodeId): boolean | Promise<boolean>;
   /** Starts all programs. Does not wait until they serve. */
   start(): Promise<void>;

@@ -17,7 +17,6 @@ import type { Protocol, Service, System } from './system.ts';
 const MAINTENANCE_MS = 30_000;
 const CHANGE_MS = 10_000;
 
-/** The settings of each role, or those of a system without roles. */
 export function listSettings(
   system: System | undefined,
 ): Pick<Service, 'maintenance' | 'members' | 'upgrade' | 'leads' | 'readyTimeoutMs'>[] {

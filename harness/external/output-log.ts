@@ -59,9 +59,7 @@ export class OutputLog {
   #crash = new CrashReader();
   #hasStarted = false;
   #failure: string | undefined;
-  /** Whether the current incarnation has reported the error that ends it. */
   #hasReportedError = false;
-  /** What the `start` function of the current incarnation has thrown. */
   #startError: Uncaught | undefined;
 
   /**
@@ -137,7 +135,6 @@ export class OutputLog {
     this.#append(lines.map((line) => ({ time, level: 'info', event: 'output', text: line })));
   }
 
-  /** Records a stream of the program's output until it ends. */
   follow(stream: Readable): void {
     const reader = this.createReader();
     stream.on('data', reader.write).once('close', reader.end);

@@ -12,7 +12,6 @@ import { describeExit } from '../history/recovery.ts';
 
 export const ANSWER_MS = 2000;
 export const POLL_MS = 100;
-/** Interval of the progress lines about a node that is not ready. */
 const PROGRESS_MS = 5000;
 
 const RESPONSE_LENGTH_MAX = 200;
@@ -34,7 +33,6 @@ export class Readiness {
     this.#hasStarted = hasStarted;
   }
 
-  /** Waits until all these nodes are ready. If one is not, says which and why. */
   async awaitAll(
     nodes: readonly NodeId[],
     signal: AbortSignal,

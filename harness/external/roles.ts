@@ -80,7 +80,6 @@ export function listPeers(
   return { ...self, nodes, roles: Object.fromEntries(groups.filter(([name]) => name !== '')) };
 }
 
-/** All ports at which a node reaches its cluster. */
 export function listPorts({ roles }: Pick<Placement, 'roles'>, specs: readonly Behaviour[]): number[] {
   const addresses = Object.values(roles)
     .flat()

@@ -137,7 +137,6 @@ export class ClientWatch {
     captureUncaught((error) => calls.getStore()?.client.takeUncaught(error) ?? false);
   }
 
-  /** Warnings for a run's reports. */
   get notes(): string[] {
     if (this.repeated.size === 0) return [];
     return [

@@ -70,7 +70,6 @@ export function parseName(given: string, source: 'run' | 'user' = 'run'): Findin
   return { ...key, triggers: triggerTexts?.map((trigger) => trigger.split(' and ')) ?? [[]] };
 }
 
-/** Whether each needed fault is among `faults`, or is the family of one of them. */
 export function hasFaults(faults: readonly string[], needs: readonly string[]): boolean {
   return needs.every((need) => faults.some((fault) => fault === need || fault.startsWith(`${need}:`)));
 }

@@ -28,7 +28,6 @@ export function timeOf(step: OperationStep | WaitStep): number {
   return 'operation' in step ? step.operation.time : step.until;
 }
 
-/** The same step, with `around` applied to the generator that remains after it. */
 export function rewrap(step: Step, around: (next: Generator) => Generator): Step {
   if (isOperation(step)) return { operation: step.operation, next: around(step.next) };
   return isChange(step) ? { change: around(step.change) } : step;

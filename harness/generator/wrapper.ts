@@ -25,7 +25,6 @@ export abstract class Wrapper implements Generator {
     return this.replaceInner(this.inner.update(context, event, thread));
   }
 
-  /** The step of the generator inside, with this combinator around the remaining generator. */
   protected rewrap(step: Step): Step {
     if (isOperation(step)) return { operation: step.operation, next: this.around(step.next) };
     return isChange(step) ? { change: this.around(step.change) } : step;

@@ -17,7 +17,6 @@ import { type Call, type History, type Operation, pairCalls } from './operation.
 /** Start and end, in nanoseconds since the start of the test. */
 export type Span = readonly [from: number, to: number];
 
-/** The phases of a run with one fault. */
 export interface Phases {
   readonly quiet: Span;
   readonly fault: Span;

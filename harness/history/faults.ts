@@ -8,7 +8,6 @@ import type { History } from './operation.ts';
 /** Precedes the reason in the outcome of a fault that could not begin. */
 export const SKIPPED = 'skipped: ';
 
-/** A fault from its injection to its healing, as the history has it. */
 export interface FaultSpan {
   readonly id: number;
   readonly family: string;
@@ -23,7 +22,6 @@ export interface FaultSpan {
   whySkipped?: string;
 }
 
-/** The faults that the nemesis was asked for, in order. */
 export function listRequestedFaults(history: History): FaultSpan[] {
   const spans = new Map<number, FaultSpan>();
   // The fault of the latest request. The outcome that follows a request does not repeat the id.

@@ -67,7 +67,6 @@ export function isClient(operation: Operation): operation is Operation & { reado
 /** The successes before this index are known to precede the invocation, whatever their process. */
 export const earliestIndex = ({ index, tiedFrom }: TiedOperation): number => tiedFrom ?? index;
 
-/** The process that made an invocation. */
 export const caller = ({ process, ownProcess }: TiedOperation): ProcessId => ownProcess ?? process;
 
 /** Whether a success is known to have come before an invocation. */

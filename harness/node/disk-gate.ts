@@ -84,7 +84,6 @@ export function systemError(code: keyof typeof REASONS, what: string): SystemErr
   return Object.assign(new Error(`${code}: ${REASONS[code]}, ${what}`), { code });
 }
 
-/** The disk operations behind an operation on a file, each of which may fail. */
 export function listDiskOperations(operation: FileOperation): readonly DiskOperation[] {
   return operation === 'read' ? ['read'] : ['write', 'sync'];
 }

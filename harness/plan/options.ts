@@ -224,7 +224,6 @@ export type OptionName = keyof Table;
 type Input<Name extends OptionName> =
   Table[Name]['type'] extends types.OptionType<infer Typed> ? Typed : never;
 
-/** Options as a program or the command line gives them. */
 export type RunOptions = { readonly [Name in OptionName]?: Input<Name> | string | undefined };
 
 /** Options as a suite gives them. A list stands for one entry with each of its values. */

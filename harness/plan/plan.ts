@@ -56,7 +56,6 @@ export interface Plan extends Subject {
   readonly workloads: readonly Workload[];
   /** Whether a workload treats the instances of an application as devices, which keep their own data. */
   readonly hasDevices: boolean;
-  /** The default faults of the target, or else of its system. */
   readonly defaultNemesis: string | undefined;
   readonly settings: JsonObject;
   readonly fixed: FixedFields;

@@ -70,7 +70,6 @@ export function isExiting(pid: number): boolean {
   return flags === undefined || (Number(flags) & EXIT_FLAGS) !== 0;
 }
 
-/** Whether this process has a capability of Linux. */
 export function hasCapability(name: keyof typeof CAPABILITY_BITS): boolean {
   const bits = /^CapEff:\s*(\w+)/m.exec(tryReadFile('/proc/self/status'))?.[1] ?? '0';
   return ((BigInt(`0x${bits}`) >> CAPABILITY_BITS[name]) & 1n) === 1n;

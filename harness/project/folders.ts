@@ -53,7 +53,6 @@ export function tryReadManifest(folder: string): z.infer<typeof MANIFEST_FIELDS>
   return attempt(() => MANIFEST_FIELDS.parse(readJson(join(folder, MANIFEST)))) ?? MANIFEST_FIELDS.parse({});
 }
 
-/** The patterns of the packages, if the folder is the root of a workspace. */
 export function readWorkspaces(folder: string): string[] | undefined {
   return (
     attempt(() => WORKSPACES.parse(parse(tryReadFile(join(folder, PNPM_WORKSPACE))))) ??

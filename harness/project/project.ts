@@ -35,7 +35,6 @@ export interface ProjectDatabases extends FoundDatabases {
   readonly declared: Readonly<Partial<Record<Database, DeclaredServer>>>;
 }
 
-/** The dependencies and variables of one or more folders. */
 interface Evidence {
   readonly packages: readonly string[];
   readonly variables: readonly Variable[];

@@ -34,7 +34,6 @@ const TLS = /^\x16\x03/;
 const HTTP = /^(?:[A-Z]+ \S+ HTTP\/\d|\x16\x03.*\0\x10\0.\0.(?:\x08http\/1\.1|\x02h2))/s;
 /* oxlint-enable no-control-regex */
 
-/** The kind of splitbrain's server at this port. */
 export function findServer({ endpoint }: Destination, { servers }: Routes): Database | undefined {
   return KINDS.find((kind) => String(servers[kind]) === endpoint);
 }

@@ -24,7 +24,6 @@ const DOCKER_MS = 5000;
 /** An init script may be a large dump. */
 const SCRIPTS_MS = 600_000;
 
-/** What this machine can run. */
 export interface AvailableServers {
   readonly listInstalled: (kind: Database) => readonly InstalledServer[];
   readonly hasImage: (image: string) => Promise<boolean>;

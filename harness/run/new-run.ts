@@ -6,7 +6,6 @@ import { randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
 import { createRunDirectory, linkLatest } from '../store/directory.ts';
 
-/** The directory of a new run, and the id by which its containers, networks and processes are known. */
 export interface NewRun {
   readonly directory: string;
   readonly runId: string;

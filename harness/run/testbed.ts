@@ -19,9 +19,7 @@ import { type Target, findSystem } from './target/target.ts';
 import type { Workload } from './target/workload.ts';
 import { SIM, isSimulator } from '../base/simulators.ts';
 
-/** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
-  /** The module whose default export is the target. */
   readonly targetModule: string;
   /** The module that exports `faults`, the list of all fault families. */
   readonly faultsModule: string;

@@ -33,7 +33,6 @@ import { EVENT, World } from './world.ts';
 /** The share of lost messages at which a protocol with many round trips may take seconds. */
 export const BAD_LOSS = 0.02;
 
-/** A cluster of node programs or an application, in the simulator. */
 export interface SimulatedCluster extends Cluster {
   readonly world: World;
   entries(node: NodeId): LogEntry[];

@@ -27,7 +27,6 @@ export interface SimEvent {
   /** Kind of event (EVENT), for checksum and journal. */
   readonly kind: number;
   readonly subject: Subject;
-  /** Content, such as a message or request, for the journal. */
   readonly content: unknown;
   readonly run: () => void;
   /** The index in the heap, or -1 if the event is not in it. */

@@ -15,7 +15,6 @@ const share = z.number().min(0).max(1);
 const distribution = z.union(
   [
     z.strictObject({ constant: ms }),
-    /** Uniform between low and high. */
     z.strictObject({ uniform: z.tuple([ms, ms]) }),
     /** Mostly short, sometimes very long: `least` plus an exponential draw with this mean. */
     z.strictObject({ exponential: z.strictObject({ least: ms, mean: ms }) }),
@@ -33,7 +32,6 @@ const lateRule = z.strictObject({
   /** The probability that a message is late. On average, at most one message per type and `everyMs` is late. */
   chance: share,
   everyMs: ms,
-  /** The longest delay. */
   mostMs: ms,
   /** Whether the message arrives in time, and a copy of it late. */
   copies: z.boolean(),

@@ -36,7 +36,6 @@ const nodeState = z.object({
   before: z.record(z.string(), z.string()),
 });
 
-/** An event, with what led to it and the state of each node after it. */
 const eventInContext = z.object({
   event: nodeEvent,
   /** How many events of its node precede it in the same nanosecond. */

@@ -104,7 +104,6 @@ const racesShape = z.strictObject({
   mustChange: z.array(z.string()).exactOptional(),
 } satisfies FieldShapes<RaceSettings>);
 
-/** The `RunKindMark` of an entry in a journal. */
 export const runKindMarkShapes = { isRaces: z.boolean().optional() };
 
 /** The names reach a shell in printed commands. */

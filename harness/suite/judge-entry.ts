@@ -29,7 +29,6 @@ export interface EntryEvidence {
   readonly noTime: number;
   /** The faults that those runs would have injected. */
   readonly leftFaults: readonly string[];
-  /** Whether no shard is missing or cut off. */
   readonly areShardsComplete: boolean;
   /** False if only one shard of several is judged. */
   readonly hasAllShards: boolean;

@@ -16,7 +16,6 @@ export const CANDIDATES = {
   draw: (_kind: string, nodes: readonly NodeId[], random: Random, aim = 'all') => drawAim(nodes, random, aim),
 };
 
-/** The application, and the candidates that belong to this group. */
 export function findCandidates(
   group: 'instances' | 'databases',
   candidates: readonly NodeId[],

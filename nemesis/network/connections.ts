@@ -59,7 +59,6 @@ type ConnectionEnd = keyof PeerConnections['out']['ended'];
 type Actions = Pick<Fault, 'inject' | 'confirm' | 'heal'>;
 type LinkCounts = Pick<PeerConnections, 'out' | 'in'>;
 
-/** The counts of each link whose two ends both answer. */
 async function readCounts(links: readonly Link[], cluster: Cluster): Promise<Map<Link, LinkCounts>> {
   const nodes = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
   const probe = async (node: NodeId) => [node, await probeConnections(cluster, node, ANSWER_MS)] as const;

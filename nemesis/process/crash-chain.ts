@@ -27,7 +27,6 @@ const POLL_MS: Range = [10, 20];
 const STEPS_SHOWN = 12;
 export const EVERY_MOMENT: readonly MomentClass[] = ['answer', 'send', 'disk', 'compaction', 'point'];
 
-/** The moments at which nodes are to crash, and how long to wait for one. */
 export interface CrashTrigger {
   readonly on: readonly MomentClass[];
   readonly patienceMs: number;

@@ -165,7 +165,6 @@ export function nameSimilar(
   return `${numbers.length === 1 ? 'finding' : 'findings'} ${formatList(numbers)}`;
 }
 
-/** The flags with which a search gets past every symptom of the finding. */
 export function formatKnownFlags({ symptoms }: SearchFinding): string {
   return symptoms.map(({ name }) => `--known-failure ${quoted(name)}`).join(' ');
 }

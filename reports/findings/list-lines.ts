@@ -15,7 +15,6 @@ import {
   nameSimilar,
 } from './finding.ts';
 
-/** A finding of a search or of a suite. */
 export interface ListItem {
   readonly label: string;
   readonly name: string;

@@ -34,7 +34,6 @@ export function entryWords(entry: EntryVerdict): string {
   return [entry.words, ...listEntryRemarks(entry)].join(' ');
 }
 
-/** What the entry had no time for, its untested claims and its notes. */
 export function listEntryRemarks(entry: EntryVerdict): string[] {
   const { leaderChanges, untested, runs, unreachedFaults, notes = [] } = entry;
   return compact([

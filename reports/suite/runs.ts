@@ -125,7 +125,6 @@ export function matches(run: SuiteRun, { text, failure, status, ...fields }: Fil
   return hasFields && hasFailure && (text === undefined || hasText(text));
 }
 
-/** The rows of the table: the runs of each target, sorted by the target's name. */
 export function groupByTarget(runs: readonly SuiteRun[]): Map<string, SuiteRun[]> {
   const tests = runs.filter(({ state }) => state !== 'other');
   const rows = Map.groupBy(tests, ({ target }) => target);

@@ -198,7 +198,6 @@ export function distinctFailures(runs: readonly ListedRun[], findAge: AgeRule): 
   );
 }
 
-/** The name and the status under which all pages list a finding and its runs. */
 export function labelFinding({ failure, name = failure, status, blocks }: GateFinding): RunFailure {
   if (blocks) return { name, status: status === 'new' ? status : 'blocking' };
   if (status === 'old' || status === 'known') return { name, status };

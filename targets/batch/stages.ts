@@ -52,7 +52,6 @@ export class Stages {
     this.#announce = announce;
   }
 
-  /** The worker of each attempt that can still commit, by the attempt's name. */
   get attempts(): Record<string, NodeId> {
     return Object.fromEntries(Array.from(this.#running.values(), ({ name, worker }) => [name, worker]));
   }

@@ -104,7 +104,6 @@ export async function parseSubmission(
   };
 }
 
-/** Whether one folder is, or lies in, the other. */
 export function overlap(a: string, b: string): boolean {
   return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
 }

@@ -14,7 +14,6 @@ export type Seen = {
 
 export const NOTHING_SEEN: Seen = { seen: {}, replacedIn: {} };
 
-/** What a client has seen once it has also read these versions. */
 export function seenAfter(before: Seen, versions: readonly Version[]): Seen {
   const parts = versions.flatMap(({ dot, past, replacedIn }): Seen[] => [
     { seen: past, replacedIn },

@@ -64,7 +64,6 @@ export class Calls {
     return new Promise((resolve) => this.#call(to, request, { timeoutMs }, resolve));
   }
 
-  /** Like `ask`, for a request or an answer with a binary part. */
   transfer(to: NodeId, request: JsonObject, transfer: Transfer): Promise<WithBytes | undefined> {
     return new Promise((resolve) => {
       this.#call(to, request, transfer, (answer, bytes) => resolve(answer && new WithBytes(answer, bytes)));

@@ -101,7 +101,6 @@ export abstract class Acceptor {
   }
 }
 
-/** The ballot of the proposal that the message reports as accepted. */
 function reportedBallot(message: Message): Ballot {
   if (message.type === 'accepted') return message.ballot;
   return (message.type === 'promise' ? message.accepted?.ballot : undefined) ?? NO_BALLOT;

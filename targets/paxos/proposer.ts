@@ -133,7 +133,6 @@ export abstract class Proposer extends Acceptor {
     this.storage.whenDurable(() => this.#sendUntilAnswered(attempt));
   }
 
-  /** Sends to all acceptors that have not answered, and repeats that at intervals. */
   #sendUntilAnswered(attempt: Attempt): void {
     if (attempt.work.attempt !== attempt || !this.#expireRequests(attempt.work)) return;
     if (this.#repeats.allows('accept', [attempt.value ?? null])) this.#send(attempt);

@@ -124,7 +124,6 @@ export abstract class Election extends Replica {
     this.reply(from, { type: 'vote-reply', term, preVote: true, granted });
   }
 
-  /** True if a leader was heard from within the shortest election timeout. */
   protected hearsLeader(): boolean {
     if (this.role === 'leader') return true;
     const silence = this.context.clock.monotonic() - this.heardFromLeader;

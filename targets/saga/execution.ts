@@ -95,7 +95,6 @@ export class Execution {
     return outcome;
   }
 
-  /** The order in which the parts of a sequence are compensated. */
   protected backwards(parts: readonly SagaPlan[]): readonly SagaPlan[] {
     return parts.toReversed();
   }
@@ -234,7 +233,6 @@ export class Execution {
     await Promise.all([...services].flatMap((at) => this.#deps.participants.unlock?.(at, this.#name) ?? []));
   }
 
-  /** The result of each step that is done and not compensated. */
   #results(): JsonObject {
     const done = [...this.#saga.steps].filter(([, state]) => state.is === 'done' && !state.isCompensated);
     return Object.fromEntries(done.map(([step, { result = null }]) => [step, result]));

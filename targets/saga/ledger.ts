@@ -177,7 +177,6 @@ export class Ledger {
     this.record({ forget: [origin, horizon] });
   }
 
-  /** The keys of the sagas that are behind this horizon, and not behind the known one. */
   #newlyForgotten(origin: NodeId, { below, except }: Horizon): string[] {
     const known = this.#horizons.get(origin) ?? NOTHING_FORGOTTEN;
     const length = below - known.below;

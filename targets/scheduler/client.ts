@@ -113,7 +113,6 @@ function toDecided(request: string, { id, token }: JsonObject, { moment, error }
   return { request, id: (request === 'take' ? token : id) as string, moment, accepted: error === undefined };
 }
 
-/** Picks an item by its relative position, which is at least 0 and below 1. */
 function pick<Item>(items: readonly Item[], position: number, what: string): Item {
   if (items.length === 0) throw new Stuck(`there is no ${what}`);
   return items[Math.floor(position * items.length)];

@@ -79,7 +79,6 @@ export class Exchange {
     return this.#roster;
   }
 
-  /** Whether these groups have adopted the members of this change, or of a later one. */
   haveAdopted(change: number, groups: readonly string[]): boolean {
     return groups.every((group) => (this.#states.get(group)?.change ?? -1) >= change);
   }

@@ -31,7 +31,6 @@ import { onManyKeys, readEveryKey, type KeyedOperations } from './keys.ts';
 import { requireOptions } from './messages/common.ts';
 import { readsAndWrites } from './read-write.ts';
 
-/** The staleness that the cache promises not to exceed, in milliseconds. */
 export const MAX_STALENESS_MS = 1000;
 /** How long the cache promises to send no second client to the store for a key. */
 export const LEASE_MS = 300;

@@ -74,7 +74,6 @@ const ALWAYS_FIELDS = [
   '0-29,30-59 * 31 * 0-6',
 ];
 
-/** A random cron expression that means "every `everySeconds` seconds". */
 function pickCron(everySeconds: number, random: Random): string {
   const step = `/${everySeconds}`;
   return `${random.pick([`*${step}`, `0-59${step}`, `0,${everySeconds}-59${step}`])} ${random.pick(ALWAYS_FIELDS)}`;

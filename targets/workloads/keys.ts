@@ -151,7 +151,6 @@ export function updateAndRead(update: Generator, read: Generator = READS, key: J
   return onKey(key, sequence(retried(update), retried(read)));
 }
 
-/** The same operation with a new number each time. */
 export function numbered(f: string): Generator {
   return fromFunction((index) => ({ f, value: index }));
 }

@@ -53,7 +53,6 @@ export function findAssumedOrder(
   return pairs.length === 0 ? pairs : reportAndDropContradictions(transactions, footprints, pairs);
 }
 
-/** Adds the edges that follow from the assumed order. */
 export function addAssumed(
   graph: GraphBuilder,
   { versions }: Footprints,

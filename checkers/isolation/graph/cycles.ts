@@ -15,7 +15,6 @@ export interface Dependency {
 
 export type Cycle = readonly Dependency[];
 
-/** The part of a graph that lies on cycles. */
 export interface CyclicPart extends Graph {
   /** For each node, its number in the whole graph. */
   readonly original: Int32Array;

@@ -17,7 +17,6 @@ interface Reads extends Accesses {
 export class Footprints {
   readonly versions: Versions;
   readonly keyOf: Int32Array;
-  /** The number of transactions. */
   readonly transactions: number;
   /** Built on first use, because many checks do not need them. */
   #reads: Reads | undefined;

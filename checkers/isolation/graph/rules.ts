@@ -15,7 +15,6 @@ const ORDER: Readonly<Record<KnownOrder, number>> = {
 const RW_FORBIDDEN = 0;
 const RW_ALLOWED = 1;
 
-/** The state after each kind of edge. */
 const statesAfter = (afterWrite: number): readonly number[] => {
   const after: number[] = [];
   after[WW] = afterWrite;

@@ -46,7 +46,6 @@ export class Choices {
   readonly #watching: Clause[][] = [];
   /** For each choice, the learned unit clause that forces it, if there is one. */
   readonly #unitClause: (Clause | undefined)[] = [];
-  /** How many of the choices made have been propagated. */
   #propagated = 0;
   #learned = 0;
 
@@ -77,7 +76,6 @@ export class Choices {
     return run < later ? lowFirst : opposite(lowFirst);
   }
 
-  /** The two runs, in the order that the choice gives them. */
   runsOf(choice: number): readonly [run: number, later: number] {
     return [this.#earlier.at(choice), this.#earlier.at(opposite(choice))];
   }

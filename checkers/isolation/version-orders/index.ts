@@ -105,7 +105,6 @@ function sizeOf({ nodes, from, keys }: VersionOrderProblem): number {
   return keys.reduce((sum, { writers }) => sum + writers.length, nodes + from.length);
 }
 
-/** The writers of each key, in the order of its runs. */
 function ordersOf({ keys }: VersionOrderProblem, runs: Runs, search: Search): readonly Int32Array[] {
   return keys.map(({ writers }, key) => {
     const order = new Int32Array(writers.length);

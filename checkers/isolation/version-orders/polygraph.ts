@@ -33,7 +33,6 @@ const NONE = -1;
 
 export const isChoice = (label: number): boolean => label >= 0;
 
-/** The choices that added edges of this cycle. */
 export function choicesIn(cycle: readonly LabelledEdge[]): ReadonlySet<number> {
   return new Set(cycle.map(({ label }) => label).filter(isChoice));
 }
@@ -102,7 +101,6 @@ export class Polygraph {
     return this.graph.sort(rank);
   }
 
-  /** The place of the run's first write. */
   placeOf(run: number): number {
     return this.graph.place[this.#firstWriter[run]];
   }
@@ -122,7 +120,6 @@ export class Polygraph {
       : [first, exit];
   }
 
-  /** Whether `run` lies entirely before `later` in the current order of moments. */
   isBefore(run: number, later: number): boolean {
     const { place } = this.graph;
     if (place[this.#exit[run]] > place[this.#firstWriter[later]]) return false;

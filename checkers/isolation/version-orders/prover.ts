@@ -11,12 +11,10 @@ import { firstChoiceOf, opposite, pairOf } from './choices.ts';
 import { choicesIn, type Polygraph } from './polygraph.ts';
 import type { Pair } from './search.ts';
 
-/** A proof that may depend on some choices. */
 export interface Proof {
   readonly refutation: Refutation;
   /** The choices that its cycles need. */
   readonly needs: ReadonlySet<number>;
-  /** Number of edges in its cycles. */
   readonly edges: number;
 }
 
@@ -147,7 +145,6 @@ export class Prover {
     return choice === firstChoiceOf(pair) ? [run, other] : [other, run];
   }
 
-  /** The proof that a choice is impossible, if it closes a cycle. */
   #refuteByCycle(choice: number): Proof | undefined {
     const polygraph = this.#polygraph;
     const isFree = (edge: number): boolean => polygraph.reachesNoTransaction(polygraph.edgeAt(edge));
@@ -157,7 +154,6 @@ export class Prover {
     return { refutation: { cycle }, needs: choicesIn(steps), edges: cycle.length };
   }
 
-  /** Joins the proof that assumes a choice with the proof that assumes its opposite. */
   #split(choice: number, proof: Proof, againstOpposite: Proof): Proof {
     const caseOf = (made: number, { refutation }: Proof): Case => {
       return { ...this.#polygraph.writersBetween(...this.#runsOf(made)), refutation };

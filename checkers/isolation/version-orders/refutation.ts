@@ -34,7 +34,6 @@ export function findKnownCycle(polygraph: Polygraph, sorted: number): Refutation
   return { cycle: polygraph.dependencies(cycle.map(({ reason }) => reason)) };
 }
 
-/** Explains why no order of versions can have this fork. */
 export function refuteFork({ keys, forbids }: VersionOrderProblem, fork: Fork): Refutation {
   const { key } = fork;
   const { writers } = keys[key];

@@ -11,7 +11,6 @@ import { groupBy, Ints, type Groups } from '../columns.ts';
 import { Choices, firstChoiceOf, pairOf, type Clause } from './choices.ts';
 import type { Polygraph } from './polygraph.ts';
 
-/** Two runs of versions of one key. */
 export type Pair = readonly [run: number, other: number];
 
 /** Why there is no order. */

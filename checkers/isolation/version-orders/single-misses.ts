@@ -90,7 +90,6 @@ class Closure {
   }
 }
 
-/** Adds conclusions to the table until nothing new follows. */
 function addConclusions(problem: VersionOrderProblem, table: Closure): void {
   let isNew = true;
   while (isNew) {

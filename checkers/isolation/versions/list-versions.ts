@@ -42,7 +42,6 @@ interface LongestRead {
   readonly versions: Int32Array;
 }
 
-/** What the stray reads of a key are compared with. */
 interface StrayReference {
   /** A transaction that read the longest list. */
   readonly reader: number;

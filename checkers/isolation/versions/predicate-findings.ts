@@ -22,7 +22,6 @@ export class PredicateFindings {
     this.#key = key;
   }
 
-  /** A predicate read returned a value that does not match. */
   mismatch(reader: number, predicate: Predicate, value: Json): void {
     this.#transactions.findings.add('predicate-read-miss', ['read-committed'], [reader], () => {
       return `${this.#describeSearch(predicate, value)}, which does not match`;

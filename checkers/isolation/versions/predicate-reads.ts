@@ -26,7 +26,6 @@ export interface PredicateRead {
 export interface SearchedHistory {
   /** The predicate reads, by step. */
   readonly searches: ReadonlyMap<number, PredicateRead>;
-  /** The `init` operations. */
   readonly inits: ReadonlySet<number>;
   /** Whether this is a real key. Predicates are stored as keys too (predicates.ts). */
   isKey(key: number): boolean;
@@ -116,7 +115,6 @@ interface KeyHistory {
   readonly writes: readonly number[];
 }
 
-/** The writes that fit a read. */
 interface MatchingWrites {
   readonly fits: (value: Json) => boolean;
   readonly versions: readonly number[];

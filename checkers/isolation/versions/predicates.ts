@@ -50,7 +50,6 @@ export function findInitContradiction(request: Operation, { value }: Operation):
   return undefined;
 }
 
-/** Whether the operation occurs only in histories with predicate reads. */
 export function needsPredicates(entry: Operation): boolean {
   const { value } = entry;
   if (!Array.isArray(value)) return isInit(entry);
@@ -66,7 +65,6 @@ export class Predicates implements Contents, SearchedHistory {
   readonly searches = new Map<number, PredicateRead>();
   readonly inits = new Set<number>();
   readonly #transactions: Transactions;
-  /** Reads and writes of single keys. */
   readonly #registers: Registers;
   /** Keys by property name, in the form in which the history first had them. */
   readonly #keys = new Map<string, Json>();

@@ -154,7 +154,6 @@ export class RegisterVersions {
     return this.#builder.end((version) => decode(codes.at(version)));
   }
 
-  /** Records the transactions whose writes were read. */
   #markObservedWriters(start: number, end: number): void {
     const rows = this.#rows;
     const table = this.#table;

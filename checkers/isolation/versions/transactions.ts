@@ -105,11 +105,9 @@ export interface Contents {
   write(transaction: number, key: number, value: Json): void;
   /** The versions of each key, once all steps are recorded. Adds anomalies to the findings. */
   versions(): Versions;
-  /** The value that a step read or wrote. */
   valueOf(step: number): Json;
 }
 
-/** How to read the values of a history. */
 export interface ContentOptions {
   /** The initial value of each register. Default null. */
   readonly init?: Json | undefined;

@@ -30,7 +30,6 @@ export interface Versions {
   readonly foundBy?: (step: number) => ReadonlyMap<number, Json> | undefined;
 }
 
-/** Collects versions key by key. */
 export class VersionBuilder {
   readonly #first = new Ints();
   readonly #ordered = new Ints();

@@ -61,7 +61,6 @@ export class Conclusions {
     }
   }
 
-  /** The conclusions that gave these edges. */
   findFor(edges: readonly { readonly from: number; readonly to: number }[]): readonly Conclusion[] {
     const wanted = new Map(edges.map(({ from, to }) => [from, to]));
     const found: Conclusion[] = [];

@@ -208,7 +208,6 @@ function progressAt({ invoked, open }: Checkpoint): number {
   return invoked - open.length;
 }
 
-/** Whether no count is higher than the other one of its kind. */
 function usesNoMore(counts: Int32Array, others: Int32Array): boolean {
   if (counts === others) return true;
   for (let kind = 0; kind < counts.length; kind++) if (counts[kind] > others[kind]) return false;

@@ -28,7 +28,6 @@ export interface FailingPrefix {
   readonly before: Found | undefined;
 }
 
-/** The calls of the history up to this call's return. */
 export function prefixUpTo(calls: Calls, last: number): Calls {
   return calls.before(calls.columns.returned[last] + 1);
 }

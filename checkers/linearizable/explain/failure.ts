@@ -229,7 +229,6 @@ function listAccesses(f: string, value: Json | undefined, functions: readonly st
   );
 }
 
-/** A state in words, without the middle if it is long. */
 export function stateWords(machine: StateMachine, state: number): string {
   return shorten(machine.describe(state));
 }

@@ -66,7 +66,6 @@ export class ExactAccounts implements CountingAccounts {
     return this.#counts[account];
   }
 
-  /** The account with these numbers of used calls. */
   idOf(counts: readonly number[]): number {
     return getOrInsert(this.#ids, counts.join(), () => this.#counts.push(counts) - 1);
   }

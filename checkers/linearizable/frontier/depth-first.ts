@@ -28,7 +28,6 @@ import { NO_CALL, Timeline } from './timeline.ts';
  * beginning of a history in which a quarter of the calls crashed.
  */
 const CRASHED_PRICE = 3;
-/** Approximate bytes of a branch. */
 const BRANCH_BYTES = 64;
 const FIRST_ENTRY = 0;
 

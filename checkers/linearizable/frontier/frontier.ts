@@ -20,7 +20,6 @@ const LISTS_BYTES_MAX = 1 << 20;
 
 /** Records the moves that led to each configuration. Entries keep the number of their trail in `parent`. */
 export interface Trails {
-  /** Extends a trail by a move and returns the new trail. */
   extend(trail: number, via: Via): number;
 }
 
@@ -71,7 +70,6 @@ class ConfigurationSet {
   }
 }
 
-/** A saved configuration, from which another frontier can resume. */
 export interface SavedConfiguration {
   readonly state: number;
   readonly account: number;
@@ -200,7 +198,6 @@ export class Frontier {
     return kept;
   }
 
-  /** Calls `visit` with each configuration and its trail. */
   each(visit: (configuration: Configuration, trail: number) => void): void {
     const { entries } = this.#current;
     for (let entry = 0; entry < entries.count; entry++) {

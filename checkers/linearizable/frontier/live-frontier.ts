@@ -101,7 +101,6 @@ export class LiveFrontier {
     this.#frontier.enter([slot]);
   }
 
-  /** Handles the invocation of a call that never completes. */
   invokeCrashed(operation: ModelOperation): void {
     if (this.state !== 'possible') return;
     const operationClass = this.#machine.classOf(operation);
@@ -187,7 +186,6 @@ export class LiveFrontier {
     );
   }
 
-  /** The open calls in their slots, with the classes of the current machine. */
   #buildOpenCalls(): OpenCalls {
     const open = new OpenCalls(this.#machine, OPTIONS);
     open.reserve(Math.max(1, this.#calls.length));

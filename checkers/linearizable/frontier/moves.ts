@@ -69,7 +69,6 @@ export class Moves {
     return this.#open.rounds * this.#open.count;
   }
 
-  /** Whether this move lets a crashed call take effect. */
   isCrash(move: number): boolean {
     return move > this.#openMoves && move <= this.#openMoves + this.#open.crashClassCount;
   }

@@ -76,7 +76,6 @@ export class OpenCalls {
     return ILLEGAL;
   }
 
-  /** Makes room for this many slots. */
   reserve(slots: number): void {
     if (slots <= this.classAt.length) return;
     this.words = Math.max(1, Math.ceil(slots / BITS));
@@ -113,7 +112,6 @@ export class OpenCalls {
     return this.#ahead.roundOf(this.classAt[slot], this.classAt[returning], this.position);
   }
 
-  /** Whether calls may be hidden at all. */
   get isHiding(): boolean {
     return this.#options.hiding;
   }
@@ -148,7 +146,6 @@ export class OpenCalls {
     this.byReturn[place] = slot;
   }
 
-  /** Declares that the open call in this slot may take effect or not. */
   makeOptional(slot: number): void {
     setBit(this.optional, slot);
   }

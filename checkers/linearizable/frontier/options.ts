@@ -13,7 +13,6 @@ export interface FrontierOptions {
   readonly scarce?: readonly number[];
   /** The depth-first search prefers configurations that have used few crashed calls. Default false. */
   readonly thrifty?: boolean;
-  /** Reductions to switch off. */
   readonly without: ReadonlySet<Reduction>;
 }
 

@@ -44,7 +44,6 @@ export interface Usage {
 }
 
 export class Uses {
-  /** Some call needs a value to be absent. */
   needsAbsence = false;
   readonly #calls: Calls;
   readonly #accesses: Access[] = [];

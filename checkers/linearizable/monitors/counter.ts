@@ -24,7 +24,6 @@ const NO_LEVEL = -1;
 /** Place of an add that has not taken effect. */
 const UNPLACED = 0;
 
-/** The history, reduced to adds and the levels of reads. */
 interface CounterHistory {
   readonly calls: Calls;
   readonly isAdd: Uint8Array;

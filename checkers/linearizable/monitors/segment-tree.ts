@@ -35,7 +35,6 @@ export class SegmentTree {
     for (let node = leaf >> 1; node > 0; node >>= 1) this.#update(node);
   }
 
-  /** Adds the amount to the numbers from `first` to `last`. */
   add(first: number, last: number, amount: number): void {
     if (first > last) return;
     let left = first + this.#leaves;

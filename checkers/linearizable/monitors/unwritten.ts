@@ -7,7 +7,6 @@ import type { ModelOperation } from '../../models/operation.ts';
 import type { Calls } from '../calls.ts';
 import { inapplicable, type Monitor, type MonitorVerdict } from './monitor.ts';
 
-/** One step of an operation on several registers. */
 export interface RegisterStep {
   readonly kind: 'read' | 'write';
   readonly register: string;

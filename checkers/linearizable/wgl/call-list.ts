@@ -64,7 +64,6 @@ export class CallList {
     return this.#label[node];
   }
 
-  /** Takes the call's invocation and return out of the list. */
   lift(call: number): void {
     this.#remove(this.#invocation[call]);
     this.#remove(this.#return[call]);

@@ -151,7 +151,6 @@ export class WingGongLowe implements Search {
     this.#node = this.#list.after(this.#node);
   }
 
-  /** Takes back the last placed call. */
   #goBack(): void {
     this.#order.keepIfLongest(this.#placedCompleted);
     const last = this.#order.pop();

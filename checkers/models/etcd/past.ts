@@ -192,7 +192,6 @@ function blameRead(read: Answer, why: string): string {
   return `The read of a past revision at operation ${read.index} is wrong: ${describe(read)}. ${why}.`;
 }
 
-/** The changes that an operation made, according to its response. */
 export function listWritten(operation: ModelOperation): Change[] {
   const response = operation.f === 'txn' ? responseOf(operation) : undefined;
   if (response === undefined) return [];

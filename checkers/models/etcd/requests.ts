@@ -98,7 +98,6 @@ export function responseOf({ result }: ModelOperation): Response | undefined {
   });
 }
 
-/** The actions that ran, according to the response. */
 export function actionsOf({ onSuccess, onFailure }: Request, { hasSucceeded }: Response): readonly Action[] {
   return hasSucceeded ? onSuccess : onFailure;
 }

@@ -39,7 +39,6 @@ export interface Watch {
   readonly last: number;
 }
 
-/** Throws a UsageError if the value is not a watch. */
 export function readWatch(value: Json, place: string): Watch {
   const watch = asMap(value, 'each watch');
   const request = asMap(watch['Request'], 'Request');

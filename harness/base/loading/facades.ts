@@ -16,7 +16,6 @@ export function nameInChunk(name: string, { position }: PlaceInChunk): string {
   return `${name}$${position}`;
 }
 
-/** The source of a module that has the same exports as the bundled one. */
 export function writeFacade(place: PlaceInChunk, chunkSpecifier: string): string {
   const names = place.names.map((name) => `${nameInChunk(name, place)} as ${name}`);
   return `export { ${names.join()} } from ${JSON.stringify(chunkSpecifier)};`;

@@ -14,7 +14,6 @@ import { isDeclaredEsm, resolveSource } from './resolve.ts';
 
 export interface Import {
   readonly specifier: string;
-  /** The path of the file that has the import. */
   readonly importer: string;
   readonly code: Compiled;
 }

@@ -102,7 +102,6 @@ export function setCompiledSource(url: string, source: string): void {
   servedSources.set(url, source);
 }
 
-/** Explains why a module could not be loaded, with file and line. */
 export function whyNotLoaded(error: unknown): string {
   const message = describeThrown(error);
   const name = / does not provide an export named '(\w+)'/.exec(message)?.[1];

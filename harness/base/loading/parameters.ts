@@ -101,7 +101,6 @@ export function parseParam(param: string | undefined): ReadonlyMap<string, strin
   return values;
 }
 
-/** The URL of the module with these values. */
 export function withParam(url: string, param: string | undefined): string {
   if (param === undefined) return url;
   const result = new URL(url);

@@ -37,7 +37,6 @@ export function learnNamed(value: string, name: string, label?: string): void {
   addSecret(value, name, label);
 }
 
-/** Learns the secrets that a text names. */
 export function learnFromText(text: string, label?: string): void {
   if (mayNameSecret(text)) for (const [name, value] of listNamedSecrets(text)) learnNamed(value, name, label);
 }
@@ -70,7 +69,6 @@ function listDecodedForms(value: string): string[] {
   return [inUrl, inJson, password].filter((decoded) => decoded !== undefined);
 }
 
-/** Learns the secrets in the fields and texts of a value, at any depth. */
 export function learnFromData(data: unknown): void {
   mapScalars(data, '', (scalar, name) => {
     if (typeof scalar !== 'string') return scalar;
@@ -81,7 +79,6 @@ export function learnFromData(data: unknown): void {
   });
 }
 
-/** Learns the secrets of an HTTP request or response. */
 export function learnFromMessage(headers: Readonly<Record<string, unknown>>, body: unknown): void {
   for (const name in headers)
     if (namesSecretHeader(name))
@@ -89,7 +86,6 @@ export function learnFromMessage(headers: Readonly<Record<string, unknown>>, bod
   if (typeof body === 'string' && body.length <= BODY_LENGTH_MAX) learnFromText(body);
 }
 
-/** Learns the tokens and cookies in a header. */
 export function learnFromHeader(name: string, value: string): void {
   if (knownHeaders.has(value)) return;
   const lowerName = name.toLowerCase();

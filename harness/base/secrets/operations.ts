@@ -127,7 +127,6 @@ interface UserCode {
 
 let code: UserCode | undefined;
 
-/** Reads the user's modules that this process has loaded. */
 function readCode(): UserCode {
   const files = listUserFiles();
   if (code?.texts.length === files.size) return code;

@@ -24,7 +24,6 @@ export interface Secret {
   isSettled?: boolean;
 }
 
-/** A secret in one of its encodings. */
 interface Form {
   readonly secret: Secret;
   readonly encoding: string;

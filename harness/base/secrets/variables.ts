@@ -121,7 +121,6 @@ interface Configuration {
   readonly files?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** Learns the secrets with which a program of the system under test starts. */
 export function learnConfiguration({ args = [], env = {}, files = {} }: Configuration): void {
   learnVariables(env, 'env');
   for (const [at, word] of args.entries()) {

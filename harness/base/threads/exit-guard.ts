@@ -70,7 +70,6 @@ export async function guardExit<T>(work: (refused: AbortSignal) => Promise<T>): 
   }
 }
 
-/** Like `guardExit`, for synchronous work. */
 export function guardExitSync<T>(work: () => T): T {
   const { release } = addGuard(() => undefined);
   try {

@@ -19,7 +19,6 @@ export abstract class PoolWorker<Task, Result> {
 
   protected abstract start(firstTask: Task): Channel<Task>;
 
-  /** Starts the thread or process, unless it is running. */
   connect(task: Task): Channel<Task> {
     return (this.#channel ??= this.start(task));
   }

@@ -51,7 +51,6 @@ export type Channel<Request> = Pick<Thread<Request>, 'post' | 'end'>;
 /** The only field of a thread's last message, if a user's code ends it. */
 const EXITED = 'splitbrainExited';
 
-/** Starts a thread that runs this module, given by its URL. */
 export function startThread<Request, Response>(
   module: string,
   {

@@ -25,7 +25,6 @@ import {
 import { translateElleModel } from './elle-cli.ts';
 import { assertCompleteValue } from '../../tasks/check/reading/source.ts';
 
-/** The options that need parsing, as typed. */
 interface TextOptions {
   readonly consistency?: string;
   readonly anomalies?: string;

@@ -5,7 +5,6 @@ export function print(result: string | object): void {
   process.stdout.write(`${typeof result === 'string' ? result : JSON.stringify(result)}\n`);
 }
 
-/** Columns of a label, as in the summary of a run. */
 const LABEL_WIDTH = 12;
 
 export function printLabelled(

@@ -31,7 +31,6 @@ const DEFAULT_NODES = 5;
 const TIMEOUT_MS = 5000;
 const TRANSACTIONS = ['txn-list-append', 'txn-rw-register'];
 
-/** The flags that only some workloads use. */
 const WORKLOADS_BY_FLAG = {
   topology: ['broadcast'],
   consistencyModels: TRANSACTIONS,

@@ -12,7 +12,6 @@ import { LOOPBACK, listenOnLoopback } from '../ports.ts';
 export class ProxyConnection {
   readonly inbound: Socket;
   readonly #closed = Promise.withResolvers<undefined>();
-  /** Resolves when both sockets have closed. */
   readonly closed = this.#closed.promise;
   #outbound: Socket | undefined;
 

@@ -45,7 +45,6 @@ export const MYSQL_ACCOUNTS: AccountDialect = {
   },
 };
 
-/** Runs the work unless the query has rows. */
 function runUnlessFound(
   address: string,
   query: string,

@@ -72,7 +72,6 @@ export class Requests {
     }
   }
 
-  /** Call when the server has prepared the statement. */
   register(id: number, prepared: Prepared): void {
     this.#prepared.set(id, prepared);
   }

@@ -60,7 +60,6 @@ export const POSTGRES_ACCOUNTS: AccountDialect = {
   },
 };
 
-/** Runs the statement unless the query has rows. */
 function runUnlessFound(address: string, query: string, name: string, statement: string): Promise<boolean> {
   return withPostgres(address, ACCOUNT_TIMEOUT_MS, async (client) => {
     if ((await client.query(query, [name])).rows.length > 0) return false;

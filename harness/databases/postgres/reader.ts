@@ -31,7 +31,6 @@ const POSTGRES_UNAVAILABLE = /^(?:08|40|53|55P03|57|58|XX)/;
 const POSTGRES_RAISED = /^P000[14]$/;
 const ABORTED_TRANSACTION = '25P02';
 
-/** What one look leaves for the next. */
 interface NextLook {
   /** The tables to lock before the snapshot is taken. */
   tables?: readonly string[];

@@ -113,5 +113,4 @@ function findLine(
   return countLines(script, index + before.join('').length);
 }
 
-/** The number of the line that has this index. */
 const countLines = (script: string, index: number): number => script.slice(0, index).split('\n').length;

@@ -16,7 +16,6 @@ const REDIS_UNAVAILABLE = /^(?:LOADING|BUSY|MASTERDOWN|TRYAGAIN|CLUSTERDOWN|MISC
 type RedisCommand = readonly [name: string, ...words: (string | number)[]];
 type Prefetched = Map<string, [error: Error | null, reply: unknown][]>;
 
-/** What one look leaves for the next. */
 interface NextLook {
   /** The commands that the invariant is likely to send again. */
   commands?: readonly RedisCommand[];

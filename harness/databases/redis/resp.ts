@@ -35,7 +35,6 @@ export class Values {
   #missingItems = 0;
   /** The same for an attribute, or for a push within a value. Neither counts as an item of what surrounds it. */
   #ignoredItems = 0;
-  /** Bytes of a long string that are still to come. */
   #bytesToSkip = 0;
   #checksum: number | undefined;
   #script: { readonly hash: Hash; left: number } | undefined;

@@ -34,7 +34,6 @@ const BEGINS_QUERY = /^(?:select|with|values)$/;
 const NOT_A_FUNCTION =
   /^(?:select|from|join|on|using|where|and|or|not|in|any|exists|as|values|conflict|set)$/;
 
-/** The differences between servers that matter to the reader. */
 export interface SqlDialect {
   /** Whether parameters are written as `$1`, and not as `?`. */
   readonly numbersParameters: boolean;

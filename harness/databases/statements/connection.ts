@@ -119,7 +119,6 @@ export class DatabaseConnection extends Relay implements Steerable {
     for (const { statement, sent } of this.#awaitingReply) steering.begin(statement, sent, this);
   }
 
-  /** Records the statements that have no reply. */
   flush(): void {
     for (const { statement, end } of this.#awaitingReply.splice(0)) {
       const status = end > this.#forwardedBytes ? 'unsent' : 'missing';

@@ -30,7 +30,6 @@ export interface FileCoverage {
   readonly points: readonly { readonly point: Point; readonly runs: number }[];
 }
 
-/** A call of `sometimes` or `always`. */
 export interface Assertion {
   /** The function that the program calls. */
   readonly kind: 'sometimes' | 'always';

@@ -18,7 +18,6 @@ export interface CalledFunction {
 
 /** V8 counts a call each time that a function resumes after an `await`. A handler may show this many per event. */
 const CALLS_PER_EVENT_MAX = 3;
-/** The usual beginnings of a handler's name, as in `onVote` and `handleVote`. */
 const HANDLER_PREFIX = /^(on|handle)/;
 /** Matches a private method without such a prefix: `#vote`, but not `#onVote`. */
 const PRIVATE_WITHOUT_PREFIX = /^#(?!on|handle)/;

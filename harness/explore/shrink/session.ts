@@ -61,7 +61,6 @@ export class ShrinkSession {
   readonly budgetMs: number;
   /** Set when the time is up, when the user interrupts, or when the harness keeps failing. No more tries are made. */
   isStopped = false;
-  /** How often each candidate is tried at least. */
   triesMin: number;
 
   readonly #options: SessionOptions;

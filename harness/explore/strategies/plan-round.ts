@@ -73,7 +73,6 @@ export function planRound(space: RoundSpace): (Recipe & { readonly workload: str
   return interleave(runsByWorkload);
 }
 
-/** The recipes that all workloads have. */
 function planSharedRecipes(space: RoundSpace): SharedRecipes {
   const attacks = listAttackParts({ parts: [], ...space.attacks, nodes: space.nodes });
   return attacks.length === 0 ? planWithoutSteps(space) : planWithSteps(space, attacks);

@@ -25,7 +25,6 @@ export function findBase({ targetModule }: TargetSource): string {
   return dirname(fileURLToPath(targetModule));
 }
 
-/** Whether splitbrain runs a function of the target in place of the role's command. */
 export function loadsTarget({ start, main }: Role): boolean {
   return (start ?? main) !== undefined;
 }

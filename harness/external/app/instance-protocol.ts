@@ -6,7 +6,6 @@ import type { Place } from '../system.ts';
 export const INSTANCE_PORT = 'http';
 /** The port of the requests below. Only an instance with `start` has it. */
 export const CONTROL_PORT = 'splitbrain';
-/** The environment variable that holds the instance's `InstanceConfig`. */
 export const CONFIG_VARIABLE = 'SPLITBRAIN_INSTANCE';
 
 export const CONTROL = {

@@ -10,7 +10,6 @@ import type { NodeId } from '../../node/program.ts';
 import type { Deployment } from '../deployment.ts';
 
 const POLL_MS = 250;
-/** The longest wait before another try of a start. */
 const BACK_OFF_MS_MAX = 4000;
 /** A program that keeps exiting at its start does so within this time. */
 const STARTUP_CRASH_MS_MAX = 15_000;

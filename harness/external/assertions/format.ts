@@ -48,7 +48,6 @@ export interface SdkEntry {
   readonly fields: JsonObject;
 }
 
-/** Translates the lines of one process. */
 export class SdkTranslator {
   /** As the first record of the SDK names it. */
   #language: string | undefined;

@@ -73,7 +73,6 @@ export interface Operations<Connection = unknown, Port extends string = string> 
   readonly 'is open'?: never;
   /** Performs a compare-and-set, and returns whether the comparison succeeded. */
   readonly cas?: Perform<readonly [expected: Json, next: Json], Connection, Port>;
-  /** Performs the operation with this name. */
   readonly [f: string]: Perform<Json, Connection, Port> | undefined;
 }
 
@@ -234,7 +233,6 @@ class OperationsClient implements Client {
     return (this.#driver.connections ?? 'replaced') !== 'replaced';
   }
 
-  /** Calls a function of the target, with `session` in its argument. */
   #call<Argument extends Session>(
     code: (argument: Argument) => unknown,
     argument: Argument,

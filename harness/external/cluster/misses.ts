@@ -15,7 +15,6 @@ const LINK_ABILITIES = listAbilities('link');
 /** The other faults of a disk are confirmed by the files or system calls that they meet. */
 const DISK_ABILITIES: readonly Ability[] = ['disk-full', 'disk-failing', 'disk-slow', 'rollback'];
 
-/** See `Cluster.findMiss`. */
 export async function findMiss(
   deployment: Pick<Deployment, 'findLinkMiss' | 'hasFiles'>,
   abilities: readonly Ability[],

@@ -11,12 +11,10 @@ import { type Refuse, readText, refuseAt } from './text-file.ts';
 import { type Variables, interpolate } from './variables.ts';
 import { parseYaml } from './yaml.ts';
 
-/** What all files of a project share. */
 export interface Context {
   readonly variables: Variables;
   /** Differences from what the user may expect, which do not stop the test. */
   readonly warnings: Set<string>;
-  /** The names of the settings that have no effect in a test. */
   readonly ignored: Set<string>;
 }
 
@@ -119,7 +117,6 @@ export class Field {
     this.#source.warnings.add(`${this.place}: ${words}`);
   }
 
-  /** Records that a test ignores this setting. */
   ignore(name: string): void {
     this.#source.ignored.add(name);
   }

@@ -21,7 +21,6 @@ const TOOL =
 /** Signs that a command goes on for ever. */
 const ENDLESS = /\bwhile (?:true|:)|\btail -f|\bsleep (?:inf|\d{3}|\d+[mhd])/;
 
-/** Whether the service looks like a job in every respect. */
 export function seemsToEnd(service: Service): boolean {
   if (listedPorts(service).size > 0) return false;
   if (service.fields.text('restart') === 'no' && service.needs.length > 0) return true;
@@ -30,7 +29,6 @@ export function seemsToEnd(service: Service): boolean {
   );
 }
 
-/** Whether its name or its last command suggests a job. */
 export function soundsLikeJob(service: Service): boolean {
   const script = readCommand(service).join(' ');
   if (readRestartPolicy(service) === 'always' || SERVER_WORD.test(service.name) || ENDLESS.test(script))

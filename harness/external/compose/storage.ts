@@ -45,7 +45,6 @@ interface Storage extends Pick<ContainerSpec, 'files' | 'permissions'> {
   readonly tmpfs: Readonly<Record<string, string>>;
 }
 
-/** An item of `volumes`, from its short or its long form. */
 interface Volume {
   readonly item: Field;
   readonly type: 'volume' | 'bind' | 'tmpfs';

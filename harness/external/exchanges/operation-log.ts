@@ -21,7 +21,6 @@ export class OperationLog {
   readonly context: LogContext;
   /** The history's index of the invocation. Undefined if the history does not get this operation. */
   readonly operation: number | undefined;
-  /** The node that the operation is meant for. */
   readonly node: string | undefined;
   readonly exchanges: OpenExchange[] = [];
   omitted = 0;

@@ -22,7 +22,6 @@ export function joinAddress(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** The part of a socket's traffic that belongs to one operation. */
 interface OperationTraffic {
   readonly log: OperationLog;
   readonly exchange: OpenExchange;

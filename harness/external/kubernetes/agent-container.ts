@@ -29,7 +29,6 @@ const SECURITY = {
   capabilities: { drop: ['ALL'], add: ['NET_ADMIN', 'NET_RAW'] },
 };
 
-/** The name of splitbrain's container in this pod, if one runs. */
 export function findAgentContainer(pod: Pod | undefined): string | undefined {
   const statuses = pod?.status.ephemeralContainerStatuses ?? [];
   return statuses.find(({ name, state }) => name.startsWith(PREFIX) && state.running !== undefined)?.name;

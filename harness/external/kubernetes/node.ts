@@ -23,7 +23,6 @@ export interface RunContext {
   readonly pods: SelectedPods;
   readonly ports: Readonly<Record<string, number>>;
   readonly note: (sentence: string) => void;
-  /** Aborts when the cluster is stopped. */
   readonly stopped: AbortSignal;
 }
 

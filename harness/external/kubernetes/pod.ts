@@ -75,12 +75,10 @@ export function nameNodes(pods: readonly Pod[]): Map<NodeId, string> {
   return new Map(nodes.sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true })));
 }
 
-/** Whether the pod runs, or is going to. */
 export function isLive({ metadata, status }: Pod): boolean {
   return metadata.deletionTimestamp === undefined && !hasEnded({ status });
 }
 
-/** Whether the kubelet has seen all containers end for good. */
 export function hasEnded({ status }: Pick<Pod, 'status'>): boolean {
   return status.phase === 'Succeeded' || status.phase === 'Failed';
 }

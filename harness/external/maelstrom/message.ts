@@ -61,7 +61,6 @@ export function inClojure(value: Json): string {
   return `{${fields.join(', ')}}`;
 }
 
-/** The beginning of a program's output, for a message to its author. */
 export function excerpt(text: string): string {
   return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
 }

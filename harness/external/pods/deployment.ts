@@ -445,7 +445,6 @@ export class Pods implements Deployment {
     await settleAll(holders.map((holder) => holder.countTraffic(ips, this.#findFreePort(AGENT_PORT))));
   }
 
-  /** The highest port up to this one that no pod declares. */
   #findFreePort(port: number): number {
     const isTaken = this.#specs.some(({ ports }) => [...ports.values()].includes(port));
     return isTaken ? this.#findFreePort(port - 1) : port;

@@ -43,7 +43,6 @@ export interface HolderPlan {
 /** The port on the engine's machine for each port of the pod. */
 type Bindings = ReadonlyMap<number, number>;
 
-/** The names by which all pods know this one. */
 export function namesOf({ id, hostname = id, aliases = [] }: PodSpec): string[] {
   return [...new Set([hostname, id, ...aliases])];
 }

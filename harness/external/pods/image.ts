@@ -118,7 +118,6 @@ async function buildFromPackages(
   }
 }
 
-/** The names of `image.debian`, each once and in order. Throws a UsageError for an invalid name. */
 export function listPackages(names: readonly string[]): string[] {
   const invalid = names.find((name) => !PACKAGE_NAME.test(name));
   if (invalid === undefined) return [...new Set(names)].sort();

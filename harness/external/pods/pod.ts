@@ -215,7 +215,6 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/cannot overwrite .*|(rootfs|volume) is marked read-only/, 'choose another path for the file'],
 ];
 
-/** Converts the error to a UsageError if the engine has refused the user's description of the container. */
 export function explainRefusal(error: unknown, { spec, image }: Pick<PodPlan, 'spec' | 'image'>): unknown {
   if (!(error instanceof EngineError)) return error;
   const refuse = (reason: string): UsageError =>

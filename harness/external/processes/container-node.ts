@@ -20,7 +20,6 @@ export interface ContainerNodePlan {
   readonly network: string;
   readonly role: Role;
   readonly spec: PodSpec & { readonly data: string };
-  /** The name of the image in Docker. */
   readonly image: string;
   readonly site: Site;
 }
@@ -36,7 +35,6 @@ export class ContainerNode extends ContainerMember {
     this.#plan = plan;
   }
 
-  /** Makes the container, with its files. */
   async make(peers: Omit<Placement, 'data' | 'config' | 'listen'>): Promise<void> {
     const { run, role, spec, image } = this.#plan;
     const listen = addressesAt('0.0.0.0', spec.ports);

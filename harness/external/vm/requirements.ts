@@ -10,7 +10,6 @@ import { runCommand } from '../../platform/run-command.ts';
 import { QEMU } from './guest/qemu.ts';
 import { hashFile } from './images/squash.ts';
 
-/** The package of Debian and Ubuntu for each program. */
 const PACKAGES = {
   [QEMU]: 'qemu-system-x86',
   mksquashfs: 'squashfs-tools',

@@ -132,7 +132,6 @@ const OBSERVATIONS = [
   CUT, NEW_PROCESS, AUDIT, LEADER_TERMS, ...SEARCH_NAMES,
 ];
 
-/** Whether the entry belongs to a fault, or to the recovery from it. */
 export function isNemesisAction({ process, f }: Operation): boolean {
   return process === 'nemesis' && !OBSERVATIONS.includes(f);
 }

@@ -8,7 +8,6 @@ import { EXITED, UNCAUGHT } from './background.ts';
 /** A client may see its connection break before the harness reads the instance's last output. */
 const REPORT_DELAY_NS = 500e6;
 
-/** Whether this event of a node is a crash that fails the run. */
 export function isCrash({ f }: Pick<Operation, 'f'>): boolean {
   return f === UNCAUGHT || f === EXITED;
 }

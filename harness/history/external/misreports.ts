@@ -48,7 +48,6 @@ export function withoutFalseSuccesses(history: History, misreports: readonly Mis
   return successes.length === 0 ? history : withUnknownOutcomes(history, successes);
 }
 
-/** The first misreported operation that one of these problems names, with its misreport. */
 export function findNamedMisreport(
   misreports: readonly Misreport[],
   problems: readonly Problem[],

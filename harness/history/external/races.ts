@@ -247,13 +247,11 @@ export function listFurtherFaults({ lostReplies = 0, kills = 0 }: RaceReport): s
   return faults;
 }
 
-/** The settings in the plan or the scenario of a search for races. */
 export function readRaceSettings({ races }: { readonly races?: RaceSettings }): RaceSettings {
   if (races === undefined) throw new TypeError('expected the plan of a search for races');
   return races;
 }
 
-/** Whether a command of the project sends the requests. */
 export const hasCommand = ({ tests, record }: RaceSettings): boolean => typeof (tests ?? record) === 'string';
 
 /** Facts such as `races of recorded requests` and `part 1 of 4`. */

@@ -28,7 +28,6 @@ export interface Reading {
   readonly sets?: Columns;
 }
 
-/** The result of a statement. */
 export interface Reply {
   /** `skipped`: an earlier statement of its batch has failed. `missing`: it has arrived, and got no reply. */
   readonly status: 'pending' | 'ok' | 'error' | 'rolled back' | 'skipped' | 'missing' | 'unsent';
@@ -78,7 +77,6 @@ export interface Traits {
 export interface Statement {
   /** When it reached the database, in milliseconds since the epoch. */
   readonly atMs: number;
-  /** The instance that sent it. */
   readonly from: string;
   /** Tells the connections to one database apart. */
   readonly connection: number;

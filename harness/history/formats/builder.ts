@@ -186,7 +186,6 @@ export class HistoryBuilder {
     return this.#count > 0 || (f !== undefined && (type ?? start) !== undefined);
   }
 
-  /** Whether the file shows the unit of its times. */
   get isUnitKnown(): boolean {
     return (this.#calls ?? this.#times).isUnitKnown;
   }
@@ -386,7 +385,6 @@ export class HistoryBuilder {
     return '; if the file is an excerpt, remove the completions whose invocations are missing';
   }
 
-  /** Checks that the entry's index follows the one before it. */
   #checkIndex({ index: given, type }: Entry, line: number): void {
     const position = this.#count;
     if (this.#dialect === 'own') {

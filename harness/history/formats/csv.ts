@@ -26,7 +26,6 @@ const HEADER_LENGTH_MAX = 4096;
 /** A table that was copied from Markdown may end with this line. */
 const CODE_FENCE = '```';
 const ZERO = 0x30;
-/** The fields that say what a call asked for. */
 const REQUEST_FIELDS = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
 
 /** Undefined for an empty cell. */

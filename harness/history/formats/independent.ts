@@ -9,7 +9,6 @@
 import { canonical, equal, type Json } from '../../base/json.ts';
 import type { Draft, Operation, ProcessId } from '../operation.ts';
 
-/** Options for reading entries in any format. */
 export interface FormatOptions {
   /**
    * Whether clients' values are Jepsen's independent tuples. If so, reading splits each `[k, v]` into key and value.
@@ -70,7 +69,6 @@ export const ASKING: ReadonlySet<string> = new Set([
   'drain',
 ]);
 
-/** Finds out from the invocations whether the values of a history are tuples. */
 export class TupleSearch {
   readonly #keyOf = new Map<ProcessId, string>();
   readonly #processOf = new Map<string, ProcessId>();

@@ -12,7 +12,6 @@ import { ordered } from './jsonl.ts';
 import type { History, Operation } from '../operation.ts';
 
 export interface Block {
-  /** The number of entries. */
   readonly length: number;
   readonly bytes: Uint8Array;
 }

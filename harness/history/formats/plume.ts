@@ -51,7 +51,6 @@ class TransactionStarts {
     this.#pairs[this.#length++] = line;
   }
 
-  /** The error for the first transaction that began twice. */
   findRepeat(source: SourceName): UsageError | undefined {
     const pairs = this.#pairs;
     const sorted = new Float64Array(this.#length / 2).map((_, at) => pairs[2 * at]).sort();

@@ -30,7 +30,6 @@ export class ProcessNumbers {
     return this.#numbers.has(name) || /^\d+$/.test(name);
   }
 
-  /** The number of the client with this name in the file. */
   of(name: number | string): number {
     const known = this.areChanged ? this.#numbers.get(name) : undefined;
     if (known !== undefined) return known;

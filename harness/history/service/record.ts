@@ -77,7 +77,6 @@ export class ServiceRecord {
     return this.activities.find((activity) => activity.f === invoke.f && activity.isRead === isReadOnly);
   }
 
-  /** The tally of each activity on this key. */
   listOnKey(key: Operation['key']): KeyTally[] {
     const keyId = toKeyId(key);
     return this.activities.flatMap(({ keys }) => keys.get(keyId) ?? []);

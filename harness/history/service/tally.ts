@@ -17,7 +17,6 @@ const ATTEMPTS_MAX = 30;
 /** A key may be any JSON value. Equal keys get equal ids, and all operations without a key share one id. */
 export const toKeyId = (key: Json | undefined): string => canonical(key ?? null);
 
-/** An operation that has ended. */
 export interface Call {
   readonly invoke: Operation;
   readonly completion: Operation;

@@ -42,7 +42,6 @@ class TrackedPromise<T> extends Promise<T> {
   }
 }
 
-/** Records the reads of one call of the invariant's function. */
 export class Reads {
   readonly databases: Record<string, Database> = {};
   readonly readers: Reader[] = [];

@@ -22,7 +22,6 @@ const SETUP_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/cgroups in hybrid mode/, 'install runc, and set runtime = "runc" under [engine]'],
 ];
 
-/** The versions that were agreed with engines, by address. */
 const apiVersions = new Map<string, string>();
 
 /** The engine refused a request (`status` is the HTTP status) or did not answer it (`status` is undefined). */

@@ -4,7 +4,6 @@
 export const START_PATH = '/splitbrain/start';
 /** The program's process id within the container. */
 export const PID_PATH = '/splitbrain/pid';
-/** The port that other nodes dial. */
 export const PEER_PORT = 7000;
 /** The port that clients reach through a published port. */
 export const CLIENT_PORT = 8000;

@@ -96,7 +96,6 @@ export function contains(cidr: string, address: string): boolean {
   return list.check(address.split('/')[0]);
 }
 
-/** Whether this address belongs to the machine, or to the container, in which the harness runs. */
 export async function isOwnAddress(host: string): Promise<boolean> {
   return (await tryListen(0, host)) === undefined;
 }

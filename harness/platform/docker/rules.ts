@@ -16,7 +16,6 @@ const CHAIN = 'SPLITBRAIN';
 /** Reads a rule set on stdin and leaves other chains alone. Waits up to 5 s for the lock. */
 export const RESTORE = 'iptables-restore -w 5 -n';
 
-/** The IPv4 address of each node. */
 export type Addresses = ReadonlyMap<NodeId, string>;
 
 /** A connection that the receiver has forgotten, while its sender must not learn of that. */

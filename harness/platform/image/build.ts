@@ -28,7 +28,6 @@ export interface BuildWatch {
 }
 
 export class BuildError extends HarnessError {
-  /** Everything that the steps have printed. */
   readonly output: string;
 
   constructor(message: string, output: string) {
@@ -37,7 +36,6 @@ export class BuildError extends HarnessError {
   }
 }
 
-/** A tag for the image that these inputs determine. */
 export function hashOf(inputs: readonly unknown[]): string {
   return createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 12);
 }

@@ -15,7 +15,6 @@ import {
 } from 'node:fs';
 import type { LocalUser } from './user.ts';
 
-/** The files and directories in a directory, by name. */
 export type Snapshot = ReadonlyMap<string, Buffer | Snapshot>;
 
 const RESTORED_TIME = new Date(Date.UTC(2000, 0, 1));

@@ -13,7 +13,6 @@ type Send = (signal: 'SIGSTOP' | 'SIGCONT') => void;
 export class DutyCycle {
   readonly #send: Send;
   readonly #share: number;
-  /** Time for which the process still has to be stopped. */
   #owedMs = 0;
   #since = performance.now();
   #timer: NodeJS.Timeout;

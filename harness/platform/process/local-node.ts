@@ -43,7 +43,6 @@ export abstract class LocalNode implements GroupMember {
     return this.incarnation.resume();
   }
 
-  /** Reserves a port for each name, in place of the earlier ones. */
   async reservePorts(names: readonly string[]): Promise<void> {
     this.releasePorts();
     for (const name of new Set(names)) this.ports.set(name, await reservePort());

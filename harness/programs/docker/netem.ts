@@ -34,7 +34,6 @@ export interface QueuedLink {
   readonly shape: LinkShape;
 }
 
-/** The part of a shape that netem applies. */
 export function queuedPart({ delayMs, jitterMs, rate }: LinkShape): LinkShape {
   return defined({ delayMs, jitterMs, rate });
 }

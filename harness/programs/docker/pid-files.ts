@@ -11,7 +11,6 @@ const DOCKERD_PID_FILE = '/var/run/docker.pid';
 /** Of the containerd that dockerd starts. The kernel kills that containerd when its dockerd ends. */
 const CONTAINERD_PID_FILE = '/var/run/docker/containerd/containerd.pid';
 
-/** The id in dockerd's pid file, if that process still runs and is a dockerd. */
 export function findRunningDockerd(): number | undefined {
   const pid = Number(tryReadFile(DOCKERD_PID_FILE));
   const isDockerd = tryReadFile(`/proc/${pid}/comm`).trim() === 'dockerd';

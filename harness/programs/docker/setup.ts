@@ -21,7 +21,6 @@ const READY_TIMEOUT_MS = 30_000;
 const UNTIL_READY: Polling = { withinMs: READY_TIMEOUT_MS, everyMs: 200 };
 const LOG_LINES_SHOWN = 8;
 
-/** Debian's packages, by the program that they install. */
 const PACKAGES = {
   dockerd: 'docker.io',
   iptables: 'iptables',
@@ -31,7 +30,6 @@ const PACKAGES = {
 
 type Program = keyof typeof PACKAGES;
 
-/** Programs that an engine on this machine needs. */
 export const ENGINE_PROGRAMS: readonly Program[] = ['dockerd', 'iptables', 'ip'];
 /** Programs that build the base image where no registry can be reached. */
 export const BUILDER_PROGRAMS: readonly Program[] = ['mmdebstrap'];

@@ -17,7 +17,6 @@ export const ALL_WRAPPERS = '.all';
 const DEFAULT_PATH = '/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin';
 
 export interface LaunchSettings {
-  /** The directory of the wrappers. */
   readonly wrappers: string;
   /** The option in NODE_OPTIONS that preloads splitbrain's script. */
   readonly option: string;

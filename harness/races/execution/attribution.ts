@@ -25,7 +25,6 @@ interface SentRequest {
 }
 
 interface SentRequests {
-  /** The requests of the trial, by position. */
   readonly requests: readonly SentRequest[];
   /** The positions in the order in which the requests began. */
   readonly order: readonly number[];

@@ -54,7 +54,6 @@ type JobState = 'ended' | 'running' | 'unclear';
 
 export class JobWatch {
   readonly options: WatchOptions;
-  /** The known jobs of the trial's requests. */
   readonly jobs: readonly Job[];
   readonly #traffic: Traffic;
   readonly #profile: AppProfile;

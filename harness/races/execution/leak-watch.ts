@@ -26,7 +26,6 @@ type Statements = readonly ObservedStatement[];
 type ResponseTimes = readonly (number | undefined)[];
 
 export interface OpenTransaction {
-  /** The statement that has begun the transaction. */
   readonly opener: ObservedStatement;
   readonly last: ObservedStatement;
   /** Whether the transaction has written, holds a lock or has failed, so that no later request can safely reuse it. */

@@ -28,7 +28,6 @@ export function isSpinning(
   return countRepetitions(statements) >= normalCount + EXTRA_REPETITIONS_MIN;
 }
 
-/** Returns the first of the statements that waits for a lock in its SQL database, if any. */
 export async function findBlocked(
   statements: readonly SentStatement[],
   log: ChangeLog,

@@ -17,7 +17,6 @@ import { Refusal } from '../../node/program.ts';
 const MESSAGE_LENGTH_MAX = 200;
 /** The value of `ProfileData.redirects` for a request that succeeds without a redirect. */
 export const NO_REDIRECT = '';
-/** The only fields that the body of a GraphQL response may have. */
 const GRAPHQL_FIELDS = ['errors', 'data', 'extensions'];
 
 /** A request or an operation that has succeeded, in the form that the target's invariants get. `f` is its name. */
@@ -45,7 +44,6 @@ export interface Response {
 }
 
 interface FinishedCall {
-  /** The name of the request. */
   readonly name: string;
   /** The calls of `operations` that have succeeded. If there are none, a successful request adds itself here. */
   readonly successes: Success[];

@@ -18,7 +18,6 @@ export interface RunningApp {
   readonly leakWatch: LeakWatch;
   readonly profile: AppProfile;
   readonly signal: AbortSignal;
-  /** The time that one request may take. */
   readonly timeoutMs: number;
   /**
    * Kills an instance and starts it again, without undoing any data.
@@ -26,6 +25,5 @@ export interface RunningApp {
    * @param onDown runs between the kill and the start
    */
   reboot(instance: string, onDown: () => Promise<void>): Promise<void>;
-  /** Returns the instances whose processes have exited. */
   listDown(): Promise<string[]>;
 }

@@ -41,7 +41,6 @@ export class Traffic {
   #lastActivityMs = 0;
   /** The key of the statement that a proxy has last paused or given a fault, if any. */
   #breakpointKey: string | undefined;
-  /** The key of the connection whose statement is paused, if any. */
   #heldConnection: string | undefined;
   /** The key of the latest statement of each open transaction. */
   #openTransactionKeys: readonly string[] = [];
@@ -95,7 +94,6 @@ export class Traffic {
     this.#workingTransactions.clear();
   }
 
-  /** Fetches the new and the updated statements from the proxies. */
   async refresh(): Promise<void> {
     const traces = await this.#application.takeTraces();
     for (const [serviceIndex, { statements }] of traces.entries())

@@ -24,7 +24,6 @@ export interface TrialPlan extends Schedule {
  */
 export type BreakpointResult = 'reached' | 'missed' | 'queued';
 
-/** What happened while the requests ran. */
 export interface TrialRecord {
   /** The statements of the requests and their jobs, in the order of arrival. */
   readonly sent: readonly ObservedStatement[];
@@ -42,7 +41,6 @@ export interface TrialRecord {
   /** How long the slowest request took. */
   readonly tookMs: number;
   readonly hasTimedOut: boolean;
-  /** Whether all work ended in time. */
   readonly isSettled: boolean;
   /** Whether a statement, or a transaction that has written, is still open. */
   readonly isStuck: boolean;

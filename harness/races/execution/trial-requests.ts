@@ -82,7 +82,6 @@ export class TrialRequests {
     this.#begunByPosition.set(position, request);
   }
 
-  /** Returns the positions of the requests that have not begun, in the order of the plan. */
   listUnsent(): number[] {
     return this.#plan.order.filter((position) => !this.#begunByPosition.has(position));
   }

@@ -85,7 +85,6 @@ export class TrialWaits {
     if (!(await this.until(isOver, findLimitMs))) this.#isSettled = false;
   }
 
-  /** Whether the request has responded, and its jobs are over. */
   hasFinishedWithJobs(position: number): boolean {
     const endedMs = this.#requests.findEndedMs(position);
     if (endedMs === undefined) return false;

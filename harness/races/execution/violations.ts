@@ -22,7 +22,6 @@ interface FinishedTrial {
   readonly awaitsRedelivery: boolean;
 }
 
-/** Returns the invariants that hold in the baseline, but not after the trial. */
 export async function findNewViolations(
   invariants: Invariants,
   baseline: Baseline,

@@ -6,16 +6,13 @@ import type { Schedule } from '../observation/observation.ts';
 import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
-/** The waits that the search can add to a trial. */
 export interface ExtraWaits {
-  /** Whether to wait after each response for jobs that are not known yet. */
   readonly awaitsUnknownJobs: boolean;
   /** Whether to wait longer for known jobs, because a busy machine may delay them. */
   readonly awaitsSlowJobs: boolean;
 }
 
 export interface WatchOptions extends ExtraWaits {
-  /** The names of the trial's requests. */
   readonly requests: readonly string[];
   /** The silence that is required in any case before work counts as over. */
   readonly quietMs: number;

@@ -29,7 +29,6 @@ export function addChecks(evidence: Evidence): RaceEvidence {
 
 const countSuccesses = ({ outcomes }: Observation): number => outcomes.filter(isOk).length;
 
-/** Returns one list of queries for each request of the run that was refused or has failed. */
 function listQueriesOfRefusedRequests(run: Observation): ObservedStatement[][] {
   const isQuery = ({ footprint }: ObservedStatement): boolean => footprint.reads.length > 0;
   return run.outcomes.flatMap((outcome, position) =>

@@ -25,9 +25,7 @@ export interface RuleInputs {
   cache: { readonly mismatch: Mismatch; readonly serialStates: readonly State[] };
   /** Two overlapping requests have left other data than one of their allowed results (allowed-results.ts). */
   pair: Difference & {
-    /** Whether the table of the mismatch matches another allowed result. */
     readonly fitsOtherResult: boolean;
-    /** Whether a loser has written the table. */
     readonly isWrittenByLoser: boolean;
     /** Whether the loser has only added rows or counted up, before it read the contested data or after it lost. */
     readonly looksLikeLogOfLoser: boolean;
@@ -38,7 +36,6 @@ export interface RuleInputs {
   single: Difference & { readonly expected: State; readonly fault?: Fault };
   /** A request has failed or was refused because its own job has overtaken it. */
   overtaken: Difference & {
-    /** Whether the request writes the table, and none of its jobs does. */
     readonly isWrittenOnlyByRequest: boolean;
   };
   /** A request has reported success after a fault, but one of its writes is missing. */

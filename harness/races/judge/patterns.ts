@@ -47,7 +47,6 @@ function classifyMismatch(mismatch: Mismatch, race: RaceEvidence): Cause {
   return considerOrphan(mismatch, cause, race);
 }
 
-/** Classifies a row that the trial has inserted, and the serial order has not. */
 function classifyExtraRow(row: Row, race: RaceEvidence): Cause {
   const { aloneStates, hasBypassedCheck, checks } = race;
   const hasCountedRows = checks.some((check) => check.traits.aggregates && reads(check, row));

@@ -15,7 +15,6 @@ import { classifyMismatches } from './patterns.ts';
 import { dropTouchedTimestamps } from './touched-timestamps.ts';
 
 export interface RankedCause extends Cause {
-  /** Whether some check reads the table of `row`. */
   readonly isReadByCheck: boolean;
 }
 

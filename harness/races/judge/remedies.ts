@@ -34,7 +34,6 @@ const DEFAULT_REMEDIES = {
     `Read and write ${table} in one transaction, and lock the rows that it depends on, or use SERIALIZABLE.`,
 } satisfies Record<CauseKind, (table: string) => string>;
 
-/** The remedy for a request that fails when it meets a conflict in the database. */
 export const HANDLE_CONFLICT =
   'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.';
 /** The remedy for a request that can leave a part of its writes. */

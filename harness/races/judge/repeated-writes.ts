@@ -20,7 +20,6 @@ const REMEDIES: Record<Row['kind'], string> = {
   row: 'Make the work safe to repeat: give it a unique key, or check in its transaction whether it has been done.',
 };
 
-/** Returns one anomaly for each table with a repeated write that no rule excuses. */
 export function judgeRepeatedWrites(evidence: FaultEvidence): Anomaly[] {
   const { trial, profile, excuses, mismatches, isInJob } = evidence;
   const isExcused = (mismatch: Mismatch): boolean =>

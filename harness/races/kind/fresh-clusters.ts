@@ -15,7 +15,6 @@ export class FreshClusters {
     this.#run = run;
   }
 
-  /** Starts a cluster, runs `work` on it, and stops it. */
   use<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
     const result = this.#runOnNewCluster(this.#uses.length + 1, work);
     this.#uses.push(result);

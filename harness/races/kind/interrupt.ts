@@ -5,10 +5,8 @@
 import { HarnessError } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 
-/** After an interruption, the search has this long to report what it has found. */
 const INTERRUPT_GRACE_MS = 2000;
 
-/** Waits for `work`, but rejects if it has not ended shortly after `signal` aborts. */
 export async function abandonAfterInterrupt<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   const waitEnded = new AbortController();
   const giveUp = async (): Promise<never> => {

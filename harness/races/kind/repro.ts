@@ -39,7 +39,6 @@ export function writeRaceRepro(directory: string, plan: RunRecord['plan'], histo
   writeRepro(directory, narrowToFindings({ scenario, runtime: plan.runtime }, findings));
 }
 
-/** Returns the repro that repeats only the requests of these findings. */
 export function narrowToFindings(
   { scenario, runtime }: Pick<Repro, 'scenario' | 'runtime'>,
   findings: readonly KeptFinding[],

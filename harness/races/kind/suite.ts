@@ -22,7 +22,6 @@ import type { RunLine } from '../../suite/journal.ts';
 /** How many pairs of requests the journal notes for one finding. Each pair costs time on the base commit. */
 const PAIRS_PER_FINDING_MAX = 5;
 
-/** The findings of a run as the journal stores them, by the finding's name. */
 type JournalFindings = NonNullable<RunLine['findings']>;
 
 /** Shortens the search's budget to the time that the suite has left, as a whole number of at least 1 ms. */

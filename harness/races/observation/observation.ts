@@ -29,7 +29,6 @@ export interface Breakpoint extends Pick<ObservedStatement, 'service' | 'templat
   readonly resets?: boolean | undefined;
 }
 
-/** How the requests of a trial are sent. */
 export interface Schedule {
   /** The positions of the requests, in the order in which the requests begin. */
   readonly order: readonly number[];
@@ -62,9 +61,7 @@ export interface Observation {
   readonly span: readonly [begunMs: number, endedMs: number];
 }
 
-/** One of the target's invariants that does not hold after a trial. */
 export interface Violation {
-  /** The invariant's name. */
   readonly invariant: string;
   /** Whether the invariant is declared with `eventually`, so that it need only hold once all work is over. */
   readonly isEventual: boolean;
@@ -100,14 +97,12 @@ export interface Experiment {
   readonly alone: readonly Observation[];
 }
 
-/** The schedule of a single, undisturbed request. */
 export const ALONE: Schedule = { order: [0] };
 
 /** Whether the schedule holds a request at a breakpoint. False for serial runs and for faults. */
 export const isHold = ({ breakpoint, fault }: Schedule): boolean =>
   breakpoint !== undefined && fault === undefined;
 export const isOk = ({ type }: RequestOutcome): boolean => type === 'ok';
-/** Whether the request of a run with a single request has succeeded. */
 export const hasSucceeded = ({ outcomes }: Observation): boolean => isOk(outcomes[0]);
 
 /**
@@ -120,7 +115,6 @@ export function describeFault(fault: Fault): string {
   return { break: 'a broken connection', lose: 'a lost reply', kill: 'a killed process' }[fault];
 }
 
-/** Returns the statements that the request at this position and its jobs have sent. */
 export function listStatements({ sent }: Observation, position: number): ObservedStatement[] {
   return sent.filter(({ by }) => by === position);
 }

@@ -22,7 +22,6 @@ export type State = readonly Row[];
 /** Names a table of one service. Every change, row and mismatch can be passed as a reference to its own table. */
 export type TableRef = Pick<Change, 'service' | 'table'>;
 
-/** A row that differs between the state that was found and the state that was expected. */
 export interface Mismatch extends TableRef {
   /** The row in the found state. Undefined if that run has not changed the row. */
   readonly found: Row | undefined;
@@ -42,10 +41,8 @@ export const hasTable = (items: readonly TableRef[], table: TableRef): boolean =
 export const isInserted = ({ before }: Change): boolean => before === null;
 export const isDeleted = ({ after }: Change): boolean => after === null;
 export const isUpdated = (change: Change): boolean => !isInserted(change) && !isDeleted(change);
-/** Whether the change is to a Redis key that has an expiry. */
 export const isExpiringKey = ({ kind, before, after }: Change): boolean =>
   kind === 'key' && (after ?? before)?.['expires'] === true;
-/** Whether the found state has a new row that the expected state lacks. */
 export const isExtraRow = ({ row, expected }: Mismatch): boolean => expected === undefined && isInserted(row);
 
 export function filterByTable<Item extends TableRef>(items: readonly Item[], table: TableRef): Item[] {
@@ -56,7 +53,6 @@ export function groupByTable<Item extends TableRef>(items: readonly Item[]): Ite
   return [...Map.groupBy(items, toTableKey).values()];
 }
 
-/** Returns the first item of each table. */
 export function listTables<Item extends TableRef>(items: readonly Item[]): Item[] {
   return groupByTable(items).map(([first]) => first);
 }

@@ -14,7 +14,6 @@ export interface SentStatement extends TracedStatement {
   readonly name: string;
   /** Whether the service stores rows, keys or calls. */
   readonly dataKind: Change['kind'];
-  /** The tables that the statement reads and writes. */
   readonly footprint: Footprint;
   /**
    * The position whose work was allowed to run when the statement came. Undefined if both requests were running. While
@@ -32,7 +31,6 @@ export interface SentStatement extends TracedStatement {
 export interface Poll extends Pick<SentStatement, 'service' | 'footprint' | 'traits' | 'pollName'> {
   /** Whether the server keeps the command waiting until there is work, as with `BRPOP`. */
   readonly isBlocking: boolean;
-  /** The instances that have sent the poll. */
   readonly senders: Set<string>;
   /** The longest time between two polls of the same sender. */
   intervalMs: number;

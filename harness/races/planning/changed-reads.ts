@@ -18,7 +18,6 @@ interface SerialEvidence {
   readonly steps: readonly Step[];
   /** The statements of the held request when it runs second. */
   readonly sentAsSecond: readonly ObservedStatement[];
-  /** The tables that the other request may write. */
   readonly otherWrites: readonly TableRef[];
   /** The tables that the serial runs have really changed, apart from generated ids and times. */
   readonly changedTables: readonly TableRef[];
@@ -72,7 +71,6 @@ function isPlainRead({ statement }: Step): boolean {
   return isRead(statement) && !isClaim(statement);
 }
 
-/** Returns the steps that read a table which no earlier of these steps has read. */
 function keepFirstOfEachTable(steps: readonly Step[]): Step[] {
   const seenTables: TableRef[] = [];
   const kept: Step[] = [];

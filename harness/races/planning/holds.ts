@@ -30,7 +30,6 @@ interface Conflicts {
   readonly writes: readonly Step[];
   /** The held request's steps from its first conflicting read or write on. Empty if there is no conflict. */
   readonly sinceFirst: readonly Step[];
-  /** The tables that the other request may write. */
   readonly otherWrites: readonly TableRef[];
 }
 

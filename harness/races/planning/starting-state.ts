@@ -12,7 +12,6 @@ export type Pair = readonly [string, string];
 export interface StartingState {
   /** The position in the databases' change logs at which the data is in this state. */
   readonly start: Position;
-  /** The functions that send the requests, by name. */
   readonly requests: Readonly<Record<string, RaceRequest>>;
   readonly pairs: readonly Pair[];
   /**

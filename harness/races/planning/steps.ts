@@ -30,7 +30,6 @@ export interface Step {
   readonly writes: readonly TableRef[];
 }
 
-/** Whether the two lists may have a table in common. */
 export function tablesOverlap(tables: readonly TableRef[], otherTables: readonly TableRef[]): boolean {
   return tables.some((table) => otherTables.some((otherTable) => mayBeSameTable(table, otherTable)));
 }
@@ -40,7 +39,6 @@ function mayBeSameTable(a: TableRef, b: TableRef): boolean {
   return a.table === b.table || a.table === ANY || b.table === ANY;
 }
 
-/** Returns a step for each statement that `run.requests[position]` and its jobs have sent. */
 export function listSteps(run: Observation, position: number, profile: AppProfile): Step[] {
   const cascadeTables = listCascadeTables(run, profile);
   const countsByName = new Map<string, number>();

@@ -8,7 +8,6 @@ import type { Change } from '../../databases/change.ts';
 import { labelRow, toTableKey } from '../observation/state.ts';
 import { renderValue } from '../observation/words.ts';
 
-/** The values that one run has written to one cell. */
 export interface WrittenCell {
   /** One of the changed rows. */
   readonly change: Change;
@@ -19,7 +18,6 @@ export interface WrittenCell {
 export const toRowKey = (change: Change): string => `${toTableKey(change)}\n${labelRow(change)}`;
 export const toCellKey = (rowKey: string, column: string): string => `${rowKey}\n${column}`;
 
-/** Returns the written values by `toCellKey`. */
 export function groupByCell(changes: readonly Change[]): Map<string, WrittenCell> {
   const cells = new Map<string, WrittenCell>();
   for (const [rowKey, rows] of Map.groupBy(changes, toRowKey))

@@ -22,7 +22,6 @@ export interface TimerWrites {
 
 /** What a request does when it runs by itself. */
 export interface TypicalRun {
-  /** The statements of the request and its jobs. */
   readonly sent: readonly ObservedStatement[];
   /** One changed row of each table that the run changes. */
   readonly changed: readonly Change[];
@@ -33,7 +32,6 @@ export interface Job {
   /** The polls with which workers take the job. Empty if a timer runs the job. */
   readonly polls: readonly Poll[];
   readonly statements: readonly ObservedStatement[];
-  /** The job's statements together with the statements of its request. */
   readonly statementsWithRequest: readonly ObservedStatement[];
   /** The name of the very last statement. Its arrival shows that the work is over. */
   readonly ending: string;

@@ -83,7 +83,6 @@ export class IdleTraffic {
     return poll?.isSignal === true ? 'idle' : 'claim';
   }
 
-  /** Returns the blocking commands with which workers wait for the poll's queue. */
   listBlockingPolls(poll: Poll): Poll[] {
     return this.polls.filter((candidate) => candidate.isBlocking && sharesQueue(candidate, poll));
   }

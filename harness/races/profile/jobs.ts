@@ -31,7 +31,6 @@ export class Jobs {
     this.#queues = queues;
   }
 
-  /** The polls that take the job of any request. */
   get polls(): Poll[] {
     return [...new Set([...this.#data.jobs.values()].flatMap(({ polls }) => polls))];
   }

@@ -93,7 +93,6 @@ export class Noise {
     this.#stateCache = new WeakMap();
   }
 
-  /** Whether the run has changed anything but noise. */
   hasEffect(run: Observation): boolean {
     return this.findState(run).length > 0;
   }

@@ -110,7 +110,6 @@ export class Queues {
     return hasNewEntry || sent.some((statement) => this.writesPolledTable(statement));
   }
 
-  /** Whether the run's jobs change any data of the application. */
   #hasVisibleJob({ sent, changed }: TypicalRun): boolean {
     const applicationTables = changed.filter((table) => !this.#isInternal(table));
     return sent.some((statement) => statement.isJob && writesAny(statement, applicationTables));

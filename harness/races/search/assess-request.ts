@@ -17,7 +17,6 @@ export interface RunsOfRequest {
   readonly isKnownToRepeat: boolean;
 }
 
-/** Either a repeatable run of the request, or why the request cannot be tested. */
 type Assessment = { readonly run: Trial } | { readonly obstacle: string };
 
 export async function assessRequest(
@@ -87,7 +86,6 @@ function explainOneTimeWrite(veryFirstRun: Trial, laterRun: Trial, session: AppS
   return explainUnrepeated(session, `${name} wrote to \`${skippedTable}\` only the very first time`);
 }
 
-/** Lists the tables in which the run has changed more than noise. */
 function listChangedTables(run: Trial, { noise }: AppProfile): string[] {
   const changesByTable = [...Map.groupBy(run.changes, ({ table }) => table)];
   return changesByTable.filter(([, changes]) => noise.hasEffect({ ...run, changes })).map(([table]) => table);

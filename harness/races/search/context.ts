@@ -33,7 +33,6 @@ export interface RaceSearchOptions {
   readonly projectFolders: readonly string[];
   /** When the budget began, by `performance.now()`. */
   readonly begunMs: number;
-  /** The time that one request may take. */
   readonly timeoutMs: number;
   /** The run's directory, which gets the logs of the user's commands. */
   readonly directory: string;
@@ -49,7 +48,6 @@ export interface RaceSearchOptions {
 
 /** How far the first run of the user's tests has come. A search that ends early explains itself with this. */
 interface TestRunProgress {
-  /** The number of requests that the tests have sent. */
   requests: number;
   readonly outputFile: string;
   /** The tests' output at the moment when they were stopped, if they had sent no request by then. */
@@ -65,7 +63,6 @@ export class SearchContext {
   readonly routes: RouteNames;
   readonly tally = new Tally();
   readonly findings: Findings;
-  /** Which files the copies of recorded requests may change. */
   readonly fileRules: FileRules;
   readonly fileWriters = new FileWriters();
   /** When the budget ends, by `performance.now()`. The time in which a person records requests extends it. */
@@ -128,7 +125,6 @@ export class SearchContext {
       this.firstTestRun.outputAtEnd ??= tryReadFile(this.firstTestRun.outputFile);
   }
 
-  /** Throws if the search was interrupted, and throws OutOfTime if its budget has ended. */
   readonly checkTime = (): void => {
     this.options.signal.throwIfAborted();
     if (!this.#isConfirming && performance.now() > this.deadlineMs) throw new OutOfTime();

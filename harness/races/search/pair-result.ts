@@ -16,7 +16,6 @@ export interface PairCounts {
 
 export const isFinished = ({ planned, finished }: PairCounts): boolean => finished >= planned;
 
-/** Whether the reason is about this pair, or about one of its requests. */
 export function concernsPair({ requests }: UnknownReason, pair: Pair): boolean {
   return requests.length === 1 ? pair.includes(requests[0]) : toRequestsKey(requests) === toRequestsKey(pair);
 }

@@ -81,7 +81,6 @@ export async function tryPair(context: PairContext): Promise<readonly Trial[] | 
   return [...attempt.runs.orders, ...attempt.runs.deferredRuns];
 }
 
-/** Returns the first attempt that is not unrepeatable, or else the last attempt. */
 async function attemptUntilRepeatable(context: PairContext): Promise<Attempt> {
   // An application that runs inside the user's tests cannot be restarted.
   const isPossible = ({ restarts }: Precautions): boolean => !(restarts && context.session.isInTests);

@@ -139,7 +139,6 @@ export class SingleSearch {
     return firstWrite === undefined ? [] : [{ ...firstWrite, resets: true }];
   }
 
-  /** Runs one trial with a broken connection, and learns from how the request reacts. */
   async #breakConnection(breakpoint: Breakpoint): Promise<LiveExperiment> {
     const experiment = await this.#runTrial(breakpoint, 'break');
     if (hasReachedBreakpoint(experiment.trial)) {

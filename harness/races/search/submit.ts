@@ -11,7 +11,6 @@ import { runJobOrders } from './job-orders.ts';
 import { compareEqualRuns } from './repeat.ts';
 import type { Tally } from './tally.ts';
 
-/** What all trials from one starting state have in common. */
 export interface StateContext {
   /** The running application. The session has entered the starting state. */
   readonly session: AppSession;

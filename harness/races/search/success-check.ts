@@ -23,7 +23,6 @@ export interface SuccessCheckContext extends StateContext {
 
 export class SuccessCheck {
   readonly #context: SuccessCheckContext;
-  /** The requests that have succeeded alone, or before or after another request. */
   readonly #succeededRequests = new Set<string>();
 
   constructor(context: SuccessCheckContext) {
@@ -41,7 +40,6 @@ export class SuccessCheck {
     this.recordSerialRun(run);
   }
 
-  /** Records which tables the run has changed, and which of its requests have succeeded. */
   recordSerialRun(run: Trial): void {
     const { session, tally, state } = this.#context;
     const changedRows = session.profile.noise.findState(run);

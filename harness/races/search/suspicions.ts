@@ -53,7 +53,6 @@ export class Suspicions {
     return this.#byName.get(nameAnomaly(anomaly));
   }
 
-  /** Judges the experiment without keeping it. */
   judge(experiment: LiveExperiment): Judgement {
     const { anomalies, excuses } = judge(experiment, this.#profile);
     const unexplained = anomalies.filter((anomaly) => !this.#ownJobRaces.explains(experiment, anomaly));
@@ -64,12 +63,10 @@ export class Suspicions {
     return this.judge(experiment).anomalies.length > 0;
   }
 
-  /** Whether the experiment shows an anomaly that no added experiment has shown. */
   showsNewAnomaly(experiment: LiveExperiment): boolean {
     return this.judge(experiment).anomalies.some((anomaly) => this.find(anomaly) === undefined);
   }
 
-  /** Judges the experiment, and keeps its anomalies as suspicions. */
   add(experiment: LiveExperiment): void {
     const { anomalies, excuses } = this.judge(experiment);
     EXPERIMENT_CHANNEL.publish({ experiment, profile: this.#profile.data });

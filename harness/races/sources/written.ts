@@ -116,7 +116,6 @@ export class WrittenSearch {
   }
 }
 
-/** Pairs each name with itself and with each later name. */
 function listAllPairs(names: readonly string[]): Pair[] {
   return names.flatMap((first, index) => names.slice(index).map((second): Pair => [first, second]));
 }

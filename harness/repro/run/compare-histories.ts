@@ -10,7 +10,6 @@ import { matchesHidden } from '../../base/passwords.ts';
 import { findCut } from '../../history/time-up.ts';
 import { attempt } from '../../base/attempt.ts';
 
-/** The result of comparing the history of a repetition with the recorded history. */
 export type HistoryComparison =
   | {
       readonly same: true;

@@ -186,7 +186,6 @@ export function readRepro(file: string): Repro {
   };
 }
 
-/** Returns the command that replays or shrinks the run or the repro at this path, with the variables that it needs. */
 export function formatCommand(
   name: 'replay' | 'shrink',
   path: string,

@@ -14,7 +14,6 @@ import {
   parseClaimRequirement,
 } from './requirements.ts';
 
-/** The obstacle for a requirement that only runs which do not count have met. */
 const MET_ONLY_IN_UNCOUNTED_RUNS = 'except in runs that tested too little';
 
 export interface MissingRequirement {

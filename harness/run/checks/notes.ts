@@ -20,7 +20,6 @@ import type { Evidence } from './recorded-run.ts';
 /** Fewer timeouts of one operation may come from a system that is still warming up. */
 const TIMEOUTS_MIN = 3;
 
-/** Returns the notes of a run with the verdict `valid`, including the notes of its checkers. */
 export function listNotes(run: Evidence, valid: Validity): string[] {
   const { target, history, logs, checks } = run;
   const isExternal = target.system !== undefined;

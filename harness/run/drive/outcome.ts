@@ -5,7 +5,6 @@ import { hasLeadsFunction } from '../kind.ts';
 import type { LiveRun } from './live-run.ts';
 import type { DriveOutcome } from './request.ts';
 
-/** Adds the problems that are known only at the end to the run, and returns its outcome. */
 export function concludeRun(run: LiveRun, clientWarnings: readonly string[] = []): DriveOutcome {
   if (run.request.signal.aborted) run.addProblem('Interrupted', 'The run was stopped before its time limit.');
   for (const failure of run.nemesis.failures) run.addProblem('A fault operation failed', failure);

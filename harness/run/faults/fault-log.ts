@@ -135,7 +135,6 @@ export class LoggedFault {
     record.evidence = `${evidence}, before it was healed; at first: ${record.evidence}`;
   }
 
-  /** Records what an armed fault has done. */
   addConclusion(conclusion: Confirmation & Partial<Pick<Fault, 'nodes' | 'errors'>>): void {
     const { confirmed, masked, evidence, nodes = [], errors } = conclusion;
     const record = this.#record;

@@ -275,7 +275,6 @@ export class Nemesis {
     this.#runningProbes.delete(id);
   }
 
-  /** The nemesis is acting on the fault with this id, which excuses a failure of any other fault's running probe. */
   #excuseOtherProbes(id: number): void {
     for (const [probedId, running] of this.#runningProbes)
       if (probedId !== id) running.hadOtherOperations = true;

@@ -41,7 +41,6 @@ export interface ScheduledFault {
   readonly plan: FaultPlan;
 }
 
-/** A fault that has no place in a schedule yet. */
 export type TimedFault = Omit<ScheduledFault, 'id'>;
 export type Span = Pick<ScheduledFault, 'start' | 'end'>;
 

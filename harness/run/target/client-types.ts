@@ -134,7 +134,6 @@ type MismatchedNames<Declared, Client> = undefined extends Declared
         }[keyof Client & OperationNames<Declared>]
     : never;
 
-/** The rule that the target's client has a function for each declared operation. */
 export type RequireAllFunctions<Declared, Client> =
   MayHaveAnyFunction<Client> extends true ? unknown : Readonly<Record<OperationNames<Declared>, unknown>>;
 

@@ -42,7 +42,6 @@ export function rangesByWorkload(
   );
 }
 
-/** Picks each option with the probability `share`, and returns a random value for each picked option, by its name. */
 export function drawOptions(ranges: OptionRanges, share: number, random: Random): JsonObject {
   return Object.fromEntries(
     Object.entries(ranges).flatMap(([name, range]) => {
@@ -71,7 +70,6 @@ export function overrideOptions(options: JsonObject, overrides: JsonObject): Jso
   );
 }
 
-/** Returns a copy of `parent` with the value at this path. Creates the objects that are missing on the way. */
 function withValueAtPath(parent: Json | undefined, path: readonly string[], value: Json): JsonObject {
   const [name, ...nestedPath] = path;
   const fields = isJsonObject(parent) ? parent : {};

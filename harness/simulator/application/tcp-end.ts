@@ -107,7 +107,6 @@ export class TcpEnd implements SocketEnd {
     return this.hasDialled && this.#packets.at(0)?.segment === 'open';
   }
 
-  /** Whether nothing gets from this end to its peer. */
   get #isBlocked(): boolean {
     return this.#direction.isCut() || this.#direction.shape().loss === 1;
   }

@@ -62,7 +62,6 @@ const ALLOWED_WHILE_LOADING = /Sync\(|^fs\.(promises\.)?(read(File|dir|link)|l?s
 /** Node.js offers each new module only with the prefix `node:`. These are the ones that the simulator knows. */
 const KNOWN_MODULES = /^node:(sea|sqlite|test|test\/reporters)$/;
 
-/** The refused calls, by the reason that the message gives. */
 const REFUSED_TO_ALL: Readonly<Record<string, Calls>> = {
   'it would use real timers': { util: 'debounce throttle' },
   'all nodes would share its locks': { locks: 'request query' },

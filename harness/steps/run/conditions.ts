@@ -50,7 +50,6 @@ export class Steps {
   #servingNode: NodeId | undefined;
   /** A node that is in the middle of some work, and so is the best victim. */
   #busyNode: NodeId | undefined;
-  /** The node that the next wait polls first. */
   #firstAsked: NodeId | undefined;
   #stepsTaken = 0;
   #missesInARow = 0;

@@ -116,7 +116,6 @@ function listSelections(
   ];
 }
 
-/** The first two steps, and the last step with each kind of fault. */
 function pickLastOfEachKind(steps: readonly Faults[]): Faults {
   const lastByKind = new Map(
     steps.flatMap((step) => step.map(({ plan }) => [`${plan.family}:${plan.kind}`, step] as const)),

@@ -99,14 +99,12 @@ function mayHoldHistory(path: string, fields: FieldNames | undefined): boolean {
   return attempt(() => holdsHistory(path, { fields })) ?? true;
 }
 
-/** The path of the history, if this is the directory of one of our runs. */
 async function findOwnHistory(directory: string): Promise<string | undefined> {
   // Imported late, so that the check of a plain file does not load the store's modules.
   const { isRunDirectory, RUN_FILES } = await import('../../store/directory.ts');
   return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
 }
 
-/** A history, and the program whose run recorded it, if that is known. */
 export interface HistoryFile {
   readonly file: string;
   readonly recordedBy?: 'splitbrain' | 'jepsen' | 'etcd';

@@ -136,7 +136,6 @@ export class MissingValues implements Transform {
   }
 }
 
-/** The value that the operation found, if its result shows one. */
 function getReadValue({ invoke, completion }: Call): Json | undefined {
   if (completion?.type !== 'ok') return undefined;
   if (invoke.f === 'read' || invoke.f === 'get') return completion.value;
@@ -154,7 +153,6 @@ function getAddedElement({ invoke: { f, value } }: Call): Json | undefined {
   return f === 'add' || f === 'enqueue' ? value : undefined;
 }
 
-/** The values that the operation found, also as elements of a list or a set. */
 function getReadElements(call: Call): readonly (Json | undefined)[] {
   const { invoke, completion } = call;
   const isTake = invoke.f === 'dequeue' || invoke.f === 'drain';

@@ -33,7 +33,6 @@ export type CheckerName =
 /** `isolation` checks transactions against isolation levels. `own` is a checker from the user's module. */
 export type PropertyName = Consistency | CheckerName | 'isolation' | 'own';
 
-/** Options that only some properties accept. */
 export type SpecialOption =
   | '--algorithm'
   | '--anomalies'
@@ -224,7 +223,6 @@ function checkTimeUnit(source: CheckSource, history: History): string | undefine
   );
 }
 
-/** Creates the `describe` function of a property that uses `checkWhole`. */
 export function describeTimed<Result>(evidence: (result: Result, witness: boolean) => readonly string[]) {
   return ({ result, summary, tookMs }: TimedJudgement<Result>, witness: boolean): Description => {
     const measured = formatDuration(tookMs);

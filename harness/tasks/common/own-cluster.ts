@@ -32,7 +32,6 @@ export interface OwnCluster extends Host {
   readonly directory: string;
 }
 
-/** Checks `--runtime` and `--memory`. */
 export function parseHost(
   { runtime: name = 'docker', memory }: { readonly runtime?: string; readonly memory?: string },
   runtime: Runtime = findRuntime(name),

@@ -127,7 +127,6 @@ function listFatalChecks({ directory, results }: LoadedRun): CheckResult[] {
   return [{ checker: kind, valid: false, summary, problems: [problem], tookMs: 0 }];
 }
 
-/** A line for each checker and each claim that was not tested, and the first problems. */
 export function renderRechecked({ directory, valid, checks, claims, notes }: Rechecked): string {
   const width = Math.max(...checks.map((check) => check.checker.length));
   const problems = checks.flatMap((check) => (check.valid === true ? [] : check.problems));

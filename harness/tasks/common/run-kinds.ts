@@ -28,7 +28,6 @@ interface RunKind {
   readonly whyNotShrunk?: string;
   assertReplayable?(testbed: Testbed, scenario: Scenario, flags: ReplayFlags): void;
   assertKeepable?(scenario: Scenario): void;
-  /** The repro that repeats only these findings. */
   readonly narrow?: (
     run: Pick<Repro, 'scenario' | 'runtime'>,
     findings: readonly KeptFinding[],

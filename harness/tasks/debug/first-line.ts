@@ -22,7 +22,6 @@ export interface Stop {
   readonly place: Pick<StackFrame, 'file' | 'line'>;
 }
 
-/** The stop in the first of these turns that runs code of the program. */
 export async function findFirstLine(
   turns: readonly Turn[],
   { run, timeouts }: Rehearsal,

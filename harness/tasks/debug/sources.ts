@@ -7,7 +7,6 @@ import module from 'node:module';
 import { transformSync } from 'esbuild';
 import { locateInPackage } from '../../base/version.ts';
 
-/** The URL of the folder from which the built-in targets are loaded. */
 export const TARGETS = new URL('../../../targets/', import.meta.url).href;
 const IMPORTED_EXTENSION = /(?<=(?:from |import\()"\.[^"]*)\.ts"/g;
 

@@ -165,7 +165,6 @@ export function shrunkJson(
   };
 }
 
-/** Tells why there is nothing to shrink at this path and, if the verdict is unknown, how to learn more. */
 export function formatNothingToShrink({ valid, unknown }: Outcome, seed: string, path: string): string {
   if (valid === true) return 'The run does not fail in the simulator, so there is nothing to shrink.';
   return [
@@ -178,7 +177,6 @@ export function formatInterrupted(path: string): string {
   return `Interrupted before anything was shrunk. To begin again: npx splitbrain shrink ${quoted(fromHere(path))}`;
 }
 
-/** The faults of the shrunk run, as its reports count them. */
 export function countFaultsLeft(shrunk: Diagnosed, failure: Failure): FaultCount {
   const labels = buildShrunkRepro(shrunk, failure).shrunk?.faults ?? [];
   return countShrunkFaults(labels, shrunk.scenario, shrunk.diagnosis?.faults);

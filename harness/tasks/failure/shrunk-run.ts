@@ -14,7 +14,6 @@ import type { Runtime } from '../../cluster/cluster.ts';
 /** CI pipelines upload every failure, so a shrunk run above these sizes is stored without its trace of messages. */
 const TRACED_MAX = { operations: 500, simulatedMs: 300_000, bytes: 10e6 };
 
-/** Removes an earlier shrunk run, and returns the path of its directory. */
 function clearShrunkDirectory(runDirectory: string): string {
   const directory = join(runDirectory, RUN_FILES.shrunk);
   rmSync(directory, { recursive: true, force: true });

@@ -81,7 +81,6 @@ function formatAbilities(abilities: Abilities): string[] {
   );
 }
 
-/** Breaks the text after commas, into lines of this width at most. */
 export function wrapAtCommas(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const part of text.split(/(?<=,) /)) {

@@ -24,7 +24,6 @@ export function hasServer(project: string): boolean {
   return readManifest(project)?.scripts?.['start'] !== undefined;
 }
 
-/** The target, and the packages that it needs beside splitbrain. */
 export function createApplicationTarget(
   project: string,
   manager: PackageManager,

@@ -75,7 +75,6 @@ export function createExample(project: string, template: TemplateName, manager: 
   };
 }
 
-/** A configuration for a target, or the advice to add the target to the one that exists. */
 function createConfigurationFor(path: string, target: string, tests: readonly string[]): Template {
   const configuration = createConfiguration(path, tests);
   const ifKept = (existing: string): string | undefined =>

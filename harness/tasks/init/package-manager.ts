@@ -67,7 +67,6 @@ export function readManifest(directory: string): z.infer<typeof Manifest> | unde
   }
 }
 
-/** What the root of the project's workspace shows about its package manager. */
 interface WorkspaceRoot {
   readonly root: string;
   readonly isProjectTheRoot: boolean;
@@ -153,7 +152,6 @@ export function formatInstallation({ files: [lock], install, installUnlocked }: 
   return `if [ -f ${lock} ]; then ${install}; else ${installUnlocked}; fi`;
 }
 
-/** The nearest directory of the repository that lists the project as a member of its workspace. */
 function findWorkspaceRoot(project: string, directory: string): string | undefined {
   const patterns = readWorkspaces(directory);
   const matches = (pattern: string): boolean =>

@@ -46,7 +46,6 @@ function findUp(name: string, directory: string): string | undefined {
   return dirname(directory) === directory ? undefined : findUp(name, dirname(directory));
 }
 
-/** The file of this name in the project, with whichever extension it has. */
 export function findModule(project: string, name: string): string | undefined {
   return ['ts', 'mts', 'js', 'mjs']
     .map((end) => `${name}.${end}`)
@@ -57,7 +56,6 @@ export function isInRepository(project: string): boolean {
   return findUp('.git', project) !== undefined;
 }
 
-/** Whether git tracks this file, or a file in this directory. */
 export function isTracked(project: string, path: string): boolean {
   return spawnSync('git', ['ls-files', '--error-unmatch', '--', path], { cwd: project }).status === 0;
 }
@@ -109,7 +107,6 @@ export function listInstallationSteps(project: string, manager: PackageManager):
   return [[sentence, ...listVendorCommands(manager, archiveToPack, basename(archiveToPack))]];
 }
 
-/** The step that installs those of the packages that package.json does not list. */
 export function listPackageSteps(project: string, manager: PackageManager, names: readonly string[]): Step[] {
   const { dependencies, devDependencies } = readManifest(project) ?? {};
   const missing = names.filter((name) => (dependencies?.[name] ?? devDependencies?.[name]) === undefined);

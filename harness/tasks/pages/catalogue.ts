@@ -97,7 +97,6 @@ export class Catalogue {
     return { runs, failures, families: listFamilies(runs), gate, suites, searches: listSearches(this.store) };
   }
 
-  /** One suite of the store, without the other suites and runs. */
   async findSuite(id: string): Promise<Suite | undefined> {
     const suite = this.#readStore().suites.find((candidate) => candidate.id === id);
     if (suite === undefined) return undefined;

@@ -4,7 +4,6 @@ import { parseJson } from '../../base/files/json-file.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { Target } from '../../run/target/target.ts';
 
-/** The target's default options for `up`, with these changes. */
 export function parseNodeOptions(target: Target, changes: readonly string[] = []): JsonObject {
   const defaults = { ...target.options, ...target.upOptions };
   const names = Object.keys(defaults);

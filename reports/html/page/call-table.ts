@@ -118,7 +118,6 @@ export class CallTable {
     };
   }
 
-  /** The calls whose invocation or completion has one of these indices. */
   named(indices: ReadonlySet<number>): PlacedCall[] {
     const { invocations, completions } = this.#pairs;
     const index = this.#entries.column('index');

@@ -48,7 +48,6 @@ export class SuitePage {
     this.load();
   }
 
-  /** Reads the runs from the page, and the view from the address. */
   load(): void {
     this.#runs = unpackRuns(JSON.parse(element('suite-data', HTMLElement).textContent) as PackedRuns);
     for (const control of listControls()) {

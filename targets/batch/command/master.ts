@@ -40,7 +40,6 @@ export class Master {
     this.#signal = signal;
   }
 
-  /** The master at the address that `--at` gives. Throws a UsageError if there is none. */
   static async at(text: string, signal?: AbortSignal): Promise<Master> {
     const url = URL.parse(text.includes('://') ? text : `http://${text}`);
     if (url?.protocol !== 'http:' || url.port === '')

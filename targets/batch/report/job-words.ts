@@ -89,7 +89,6 @@ function jobNews(job: Job): string[] {
   return [`${job.state} after ${effortWords(job)}`, counterWords(job)].filter((line) => line !== '');
 }
 
-/** The live line of a running job: its stages that have attempts running. */
 export function progressLine({ stages }: Job): string {
   const parts = [...stages.values()].flatMap((stage) => {
     const attempts = [...stage.tasks.values()].flatMap((task) => task.attempts);

@@ -31,7 +31,6 @@ export interface MasterState {
   readonly busy: Set<ChunkId>;
 }
 
-/** Starts the work, or joins the work that is already running under this key. */
 function runOnce<Key>(running: Map<Key, Promise<void>>, key: Key, work: () => Promise<void>): Promise<void> {
   return running.getOrInsertComputed(key, () => work().finally(() => running.delete(key)));
 }

@@ -156,7 +156,6 @@ export class Master {
   }
 }
 
-/** How many of the sorted numbers are at most `limit`. */
 function countUpTo(sorted: readonly number[], limit: number): number {
   return firstIndexWhere(0, sorted.length, (at) => sorted[at] > limit);
 }

@@ -22,7 +22,6 @@ export function guardedProgram(servers: NodeProgram, Resource = GuardedResource)
   };
 }
 
-/** Like `guardedProgram`, for a class of lock servers. */
 export function lockProgram(Server: typeof LockServer, Resource?: typeof GuardedResource): NodeProgram {
   const servers: NodeProgram = {
     async start(context) {

@@ -32,10 +32,8 @@ type OptionalKeys<Checks> = {
 }[keyof Checks];
 type Values<Checks> = { readonly [F in keyof Checks]: Exclude<Accepted<Checks[F]>, undefined> };
 
-/** The type of an object whose fields pass these checks. */
 export type Fields<Checks> = Omit<Values<Checks>, OptionalKeys<Checks>> & Partial<Values<Checks>>;
 
-/** The union of the table's messages, or the message of one type. */
 export type InferMessage<Table, Type extends keyof Table = keyof Table> = {
   [T in Type]: { readonly type: T } & Fields<Table[T]>;
 }[Type];

@@ -54,7 +54,6 @@ export class LockTable {
     });
   }
 
-  /** Whether the transaction holds or wants locks. */
   has(transaction: number): boolean {
     return this.#entries.some(({ request }) => request.transaction === transaction);
   }

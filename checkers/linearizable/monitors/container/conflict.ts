@@ -13,7 +13,6 @@ import { invalid, type MonitorVerdict } from '../monitor.ts';
 import type { Contents } from './contents.ts';
 import { pickContents } from './picking.ts';
 
-/** A contradiction: the elements and sightings that take part in it. */
 export interface Contradiction {
   readonly elements: readonly number[];
   readonly sightings: readonly number[];
@@ -30,7 +29,6 @@ export function namesOf({ calls, elements }: Contents, selected: readonly number
   return formatList(selected.map((element) => show(calls.values.at(elements.value[element]))));
 }
 
-/** Minimizes the core, and returns the verdict with its calls. */
 export function minimizedVerdict(
   contents: Contents,
   core: Contradiction,
@@ -46,7 +44,6 @@ export function minimizedVerdict(
   return invalid(calls, reason);
 }
 
-/** Leaves out elements and sightings as long as the rest is a contradiction. */
 export function smallestCore(
   contents: Contents,
   core: Pick<Contradiction, 'elements' | 'sightings'>,

@@ -10,7 +10,6 @@ import { type Contradiction, namesOf } from './conflict.ts';
 import { type Contents, isEmptySighting, type Windows } from './contents.ts';
 import type { CallsByMoment } from './moments.ts';
 
-/** Answers which elements cover a moment. */
 export class Coverage {
   readonly #removeFirst: Int32Array;
   /** The result of `longestAt` for each moment. */
@@ -84,7 +83,6 @@ export function findWrongEmptiness(contents: Contents, windows: Windows): Contra
   return undefined;
 }
 
-/** The moments at which an element arrives, is peeked at and leaves. */
 export interface Placement {
   readonly element: number;
   readonly arrives: number;

@@ -49,7 +49,6 @@ export function momentsOf(calls: Calls, start: number): Moments {
   return { first, last, end: moment + 1 };
 }
 
-/** The completed calls in order of return. */
 function completedByReturn({ columns, length }: Calls): Int32Array {
   const { invoked, returned } = columns;
   const start = invoked.at(0) ?? 0;

@@ -27,7 +27,6 @@ export interface Container extends ContainerNames {
   whyUnsupported?(contents: Contents): string | undefined;
   /** Decides without the crashed removes. */
   readonly contradicts: Contradicts;
-  /** Decides where the answer depends on the crashed removes. */
   decideCrashedRemoves(contents: Contents): Decision;
   /** A linearization of contents without a contradiction. */
   order(contents: Contents): readonly number[];
@@ -62,7 +61,6 @@ function verdictOf(kind: Container, contents: Contents): MonitorVerdict {
   );
 }
 
-/** A contradiction that remains whatever the crashed removes took. */
 function contradictionDespiteCrashedRemoves(kind: Container, contents: Contents): Contradiction | undefined {
   if (kind.contradicts(contents) === undefined) return undefined;
   const decision = kind.decideCrashedRemoves(contents);

@@ -20,7 +20,6 @@ export function withTaken(
   return { ...contents, elements: { ...elements, remove, removeFirst } };
 }
 
-/** Keeps these elements and sightings only, and the moments that matter to them. */
 export function pickContents(
   contents: Contents,
   elements: readonly number[],

@@ -40,7 +40,6 @@ export function searchTaken(contents: Contents, known: CertainlyTaken, contradic
 
 /** A contradiction under some assignment of elements to crashed removes. */
 interface RememberedContradiction extends Pick<Contradiction, 'elements' | 'sightings'> {
-  /** The contents, restricted to these elements. */
   readonly restricted: Contents;
 }
 

@@ -55,7 +55,6 @@ function decide(
   return invalid([...cycle, ...witnesses], reason);
 }
 
-/** The dependencies between transactions on one list. */
 function dependenciesOn({ longest, touches }: ListTouches, takesPart: (call: number) => boolean): Precedence {
   const edges: [number, number][] = [];
   const participants = touches.filter(({ call }) => takesPart(call));

@@ -26,7 +26,6 @@ export interface Touch {
   readonly observed: boolean;
 }
 
-/** A list and the transactions that used it. */
 export interface ListTouches {
   /** The longest result of a read, and the call that returned it; -1 for the initial list. */
   readonly longest: { readonly call: number; readonly items: readonly Json[] };
@@ -47,14 +46,12 @@ function contradiction(calls: number[], reason: string): EarlyVerdict {
   return new EarlyVerdict(invalid(calls, reason));
 }
 
-/** The steps of one transaction on one list. */
 interface ListAccess {
   readonly call: number;
   readonly elements: Json[];
   readonly reads: { readonly items: readonly Json[]; readonly ownAppendsBefore: number }[];
 }
 
-/** The effects of all transactions, grouped by list. */
 export function touchesOf(
   transactions: readonly (readonly ListStep[])[],
   initial: JsonObject,

@@ -21,7 +21,6 @@ import { CallsByMoment } from '../container/moments.ts';
 import { addArrival, type Placement } from '../container/coverage.ts';
 import { orderBy } from '../order.ts';
 
-/** The calls in an order that a priority queue allows. */
 export function priorityQueueOrder(contents: Contents): number[] {
   const { sightings, end } = contents;
   const windows = windowsOf(contents);

@@ -135,7 +135,6 @@ class LeftoverCounts {
     return latest;
   }
 
-  /** Whether the element was inserted after the other; true if there is no other. */
   #isInsertedAfter(element: number, other: number): boolean {
     const { insertFirst } = this.#contents.elements;
     return element !== ABSENT && (other === ABSENT || insertFirst[element] > insertFirst[other]);

@@ -64,7 +64,6 @@ export class HeadIntervals {
     return owner === this.#headAfter(moment - 1) ? owner : ABSENT;
   }
 
-  /** The elements whose intervals narrowed this element's windows. */
   narrowedBy(element: number): number[] {
     if (this.#headAt.length === 0) return [];
     const { headLast, removeFirst } = windowsOf(this.#contents);

@@ -22,7 +22,6 @@ interface Items {
   readonly emptySightings: readonly number[];
 }
 
-/** The calls in an order that a queue allows. */
 export function queueOrder(contents: Contents): number[] {
   const items = itemsOf(contents);
   return callsInOrder(contents, items, new ItemSorter(items).order());

@@ -15,7 +15,6 @@ import { OBSERVE, SWAP } from './steps.ts';
 /** A chain of up to this many swaps before the conflicting calls is shown completely. */
 const EARLIER_SWAPS_MAX = 4;
 
-/** A call found a value that no call produced. */
 export function explainUnwrittenValue(blocks: Blocks, value: number): MonitorVerdict {
   const { steps, periods } = blocks;
   const evidence = new Evidence(blocks);
@@ -136,7 +135,6 @@ export function explainWrongMiss(blocks: Blocks, miss: number): MonitorVerdict {
   );
 }
 
-/** Collects the calls of a conflict. */
 class Evidence {
   readonly #blocks: Blocks;
   readonly #calls = new Set<number>();
@@ -154,13 +152,11 @@ class Evidence {
     if (producer >= 0) this.#calls.add(producer);
   }
 
-  /** Adds the call that returned at this position, if there is one. */
   addReturn(position: number): void {
     const call = this.#blocks.steps.calls.columns.returned.indexOf(position);
     if (call !== -1) this.#calls.add(call);
   }
 
-  /** Adds the call that was invoked at this position, if there is one. */
   addInvocation(position: number): void {
     const call = this.#blocks.steps.calls.columns.invoked.indexOf(position);
     if (call !== -1) this.#calls.add(call);

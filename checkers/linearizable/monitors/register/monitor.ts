@@ -54,7 +54,6 @@ function isJson(value: unknown): value is Json {
   return value === null || ['boolean', 'number', 'string', 'object'].includes(typeof value);
 }
 
-/** Translates calls to steps. */
 class RegisterReader {
   readonly #calls: Calls;
   readonly #functionKinds: Uint8Array;

@@ -18,7 +18,6 @@ import { MISS, NOTHING, OBSERVE, SET, type Steps, SWAP } from './steps.ts';
 export const NONE = -1;
 /** `producer` of the initial value. */
 export const INITIAL = -2;
-/** A position before the history. */
 export const BEFORE_ALL = -1;
 /** The number of the initial value, and of its period. */
 const INITIAL_VALUE = 0;

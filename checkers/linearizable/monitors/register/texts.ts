@@ -115,7 +115,6 @@ class TextReader {
     return { value: this.#texts.push(text) - 1, text, prefix };
   }
 
-  /** Splits the text into pieces, and records the place of each. */
   #splitText(text: Json, read: number): TextNode | MonitorVerdict {
     if (typeof text !== 'string' || text === '')
       return text === this.#initial.text ? this.#initial : unproducedText(text, read);
@@ -158,7 +157,6 @@ class TextReader {
     return this.#pieces.every(({ call }) => returned[call] > invoked[append]);
   }
 
-  /** The pieces that match the text at this offset. */
   #piecesAt(pieces: ReadonlyMap<string, Piece>, text: string, at: number): Piece[] {
     const fits: Piece[] = [];
     for (const length of this.#lengths) {
@@ -168,7 +166,6 @@ class TextReader {
     return fits;
   }
 
-  /** Records the place of the piece, if exactly one matches. */
   #placeIfUnique(
     pieces: readonly Piece[],
     prefix: TextNode | undefined,

@@ -39,7 +39,6 @@ const MAX_CONFIGURATIONS = 32;
 /** Limit on the completed adds and removes that are open at once. Each needs one bit in two 32-bit words. */
 const MAX_OPEN = 64;
 const WORD_BITS = 32;
-/** A position before the history. */
 const START = -1;
 const IN_SET = 1;
 
@@ -227,7 +226,6 @@ class Sweep {
     }
   }
 
-  /** Drops the configurations that another one dominates. */
   #prune(deadline: number): void {
     if (this.#next.length < 2) {
       this.#frontier = this.#next;

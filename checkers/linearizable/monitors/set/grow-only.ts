@@ -62,7 +62,6 @@ class SetCheck {
   #firstAdd = new Int32Array(0);
   /** For each element, its level. NONE if neither the initial set nor a read contains it. */
   #levelOf = new Int32Array(0);
-  /** How many elements have a level. */
   #levelledCount = 0;
   /** A result of each level. INITIAL_LEVEL has none if no read returned the initial set. */
   readonly #resultOfLevel: (ReadResult | undefined)[] = [undefined];

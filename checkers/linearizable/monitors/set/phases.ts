@@ -21,7 +21,6 @@ export type Phases =
   | { readonly valid: false; readonly at: number }
   | { readonly valid: 'inapplicable'; readonly why: string };
 
-/** Decides whether suitable phases exist. */
 export function decidePhases(element: ElementCalls): Phases {
   if (fitsAsInvoked(element)) {
     return {

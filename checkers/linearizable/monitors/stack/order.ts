@@ -23,7 +23,6 @@ import { orderByMoment, CallsByMoment } from '../container/moments.ts';
 import { Coverage, addArrival, type Placement } from '../container/coverage.ts';
 import { Peeling } from './peeling.ts';
 
-/** The calls in an order that a stack allows. */
 export function stackOrder(contents: Contents): number[] {
   const windows = windowsOf(contents);
   const peeling = new Peeling(contents, windows);
@@ -58,7 +57,6 @@ function placeElements({ end }: Contents, windows: Windows, peeling: Peeling): P
   return placements;
 }
 
-/** The peeks at an element, with their moments. */
 function* peeksOf(
   { tasks }: Peeling,
   element: number,

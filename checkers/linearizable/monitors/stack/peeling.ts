@@ -45,7 +45,6 @@ export class Peeling {
     this.#peel();
   }
 
-  /** The elements that could not be peeled. */
   stuck(): number[] {
     const stuck: number[] = [];
     this.tasks.open.forEach((open, element) => {

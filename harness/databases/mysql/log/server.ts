@@ -168,7 +168,6 @@ class ServerLog implements SqlLog {
     return asPromise(() => this.#session.close());
   }
 
-  /** Catches up with the server, and then does the work. */
   #update<T>(purpose: string, work: () => T | Promise<T>): Promise<T> {
     return this.#inTurn(async () => {
       for (let attempt = 1; ; attempt++)

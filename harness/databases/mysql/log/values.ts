@@ -15,7 +15,6 @@ const FORMS = [
 export interface Column {
   readonly name: string;
   readonly form: (typeof FORMS)[number][0] | 'text';
-  /** Whether the server computes it from other columns. */
   readonly isComputed: boolean;
 }
 

@@ -166,7 +166,6 @@ class ServerLog implements SqlLog {
     return Promise.all(results);
   }
 
-  /** Catches up with the server, and then does the work. */
   #update<T>(purpose: string, work: () => Promise<T>): Promise<T> {
     return this.#inTurn(() => this.#catchUp().then(work)).catch((error: unknown) => {
       const waitedMs = findCode(error) === LOCK_TIMEOUT ? this.#lockTimeoutMs : undefined;

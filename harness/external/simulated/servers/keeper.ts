@@ -147,7 +147,6 @@ export class Keeper {
     if (!this.#isLost) attempt(() => process.kill(pid, signal));
   }
 
-  /** Blocks until the server or the keeper has written a note. */
   readNote(): Note {
     if (this.#unreadAt === this.#unread.length) {
       this.#unread = Buffer.from(scratch.subarray(0, readBlocking(this.#notes)));

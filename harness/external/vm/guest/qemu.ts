@@ -106,7 +106,6 @@ function listFlags(hardware: Hardware, { memoryFile, savesMemory, seed, flags }:
 export class Qemu {
   readonly channel = new Channel();
   readonly pid: number;
-  /** Rejects with a MachineFailure when QEMU has exited. */
   readonly failure: Promise<never>;
   readonly #child: ChildProcess;
   readonly #memoryMiB: number;

@@ -66,7 +66,6 @@ exec nsenter -F -n${slot.namespace} env -i TERM="$TERM" ${variables.join(' ')} \
   chroot ${root} ${BUSYBOX} sh -c 'cd "$0"; exec "$@"' ${quoted(data)} "$@"`;
 }
 
-/** The command that opens a shell in the node. */
 export const enterNode = (node: NodeId): string => `unshare -mu ${TOOLS}/enter/${quoted(node)}`;
 
 /** Run `SETUP` afterwards. */

@@ -28,7 +28,6 @@ export interface CallRulesPlan {
 }
 
 export class CallRules {
-  /** The number of threads that wait in a sync. */
   waitingSyncs = 0;
   readonly #plan: CallRulesPlan;
   readonly #active = new Set<ActiveRule>();

@@ -23,7 +23,6 @@ export abstract class FormReader {
   /** Skips what may stand between two forms. Returns the new position. */
   abstract skip(): number;
 
-  /** Reads the next value. */
   abstract form(): Json;
 
   /** Enters a list or a map, if one comes next. Returns the bracket that closes it. */
@@ -38,7 +37,6 @@ export abstract class FormReader {
     return this.form();
   }
 
-  /** Skips these characters if they come next. */
   accept(characters: string): boolean {
     if (!this.text.startsWith(characters, this.position)) return false;
     this.position += characters.length;

@@ -18,7 +18,6 @@ const LINE_END = Buffer.from('\n');
 const HEAD_LENGTH = 1 << 14;
 const HUGE_BYTES = 1 << 24;
 
-/** The class of a notation's complete reader. */
 interface ReaderClass {
   readonly notation: 'json' | 'edn';
   new (text: string, malformed: Malformed): FormReader;

@@ -75,7 +75,6 @@ export class Wrapper {
   }
 }
 
-/** Whether the value is a map with the type of an operation. */
 export function hasType(value: Json): boolean {
   return isJsonObject(value) && Object.entries(value).some((field) => isType(...field));
 }

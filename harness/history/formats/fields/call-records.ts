@@ -239,7 +239,6 @@ export class CallRecords {
   }
 }
 
-/** Whether the end says that the call never returned. */
 function neverReturned({ start, end = null }: CallRecord): boolean {
   if (typeof end !== 'number') return end === null || (typeof end === 'string' && NEVER.test(end));
   // 0 and -1 mean "unset" only if they lie before the start.

@@ -19,7 +19,6 @@ export type Entry = Readonly<Record<string, Json | undefined>>;
 export const EXPECTED_FUNCTION =
   "the function's name (select its field with --field f=<name>, or skip such lines with --skip-lines <pattern>)";
 
-/** The state of the whole history that the fields of an entry depend on. */
 interface HistoryContext {
   readonly source: SourceName;
   /** Whether our recorder wrote the entries. */

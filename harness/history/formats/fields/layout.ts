@@ -12,7 +12,6 @@ import { readFlag } from './flags.ts';
 import { Times } from './times.ts';
 import { FIELDS, meaningOf, plainName, rankOf, type Field, type FieldNames } from './vocabulary.ts';
 
-/** The names that lead from an entry to a field. */
 export type Path = readonly string[];
 
 /** A field, or the value inside an input or output that is a map. */
@@ -78,7 +77,6 @@ export class Layout {
     }
   }
 
-  /** The field's name in the file. */
   nameOf(place: Place): string {
     return this.paths[place]?.join('.') ?? place;
   }

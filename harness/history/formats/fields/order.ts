@@ -9,7 +9,6 @@ import type { Operation } from '../../operation.ts';
 import type { Entry } from './entry-fields.ts';
 import { sortedPlaces, Times } from './times.ts';
 
-/** An entry, with the line on which it begins. */
 export interface PlacedEntry {
   readonly entry: Entry;
   readonly line: number;

@@ -40,7 +40,6 @@ export const FIELDS = Object.keys(NAMES) as readonly Field[];
 /** The user's names for fields, such as `worker` or `request.key`. An empty name says that the file lacks the field. */
 export type FieldNames = Readonly<Partial<Record<Field, string>>>;
 
-/** The name in lower case, without punctuation. */
 export function plainName(name: string): string {
   return name.toLowerCase().replaceAll(/[\s:_()#-]/g, '');
 }
@@ -105,5 +104,4 @@ export const LOCKING: ReadonlySet<string> = new Set(
   ['acquire', 'release'].flatMap((f) => [f, `${f}-read`, `${f}-write`]),
 );
 
-/** Whether the function changes an object or a lock. */
 export const isUpdate = (f: string): boolean => UPDATING.has(f) || LOCKING.has(f);

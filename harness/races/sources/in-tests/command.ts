@@ -32,10 +32,8 @@ export interface CommandOptions
   extends
     InstanceSettings,
     Pick<PreloadSettings, 'allowed' | 'fileRules' | 'files' | 'timeoutMsMin' | 'tracer'> {
-  /** A command line for the shell. */
   readonly command: string;
   readonly outputFile: string;
-  /** Stops the command. */
   readonly signal: AbortSignal;
   /** Returns the functions that a newly connected process may call. */
   readonly createCalls: (testProcess: TestProcess) => OfferedCalls;

@@ -27,7 +27,6 @@ const SCRIPT_SEQUENCE = /^(?:run-s|npm-run-all(?: -s| --serial)?) ([\w:. -]+)$/;
 const NEEDS_SUBSHELL = /;|\|\||\bcd /;
 
 export interface CommandWithoutDocker {
-  /** The removed steps that call Docker or Podman. */
   readonly dockerSteps: readonly string[];
   /** What is left of the command. It is empty if every step was removed. */
   readonly command: string;

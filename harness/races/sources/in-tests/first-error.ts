@@ -69,7 +69,6 @@ function findRunnerReport(lines: readonly string[]): string[] {
   return [];
 }
 
-/** Returns the first lines, up to the stack trace. */
 function takeMessage(lines: readonly string[]): string[] {
   const message = [];
   for (const line of lines) {

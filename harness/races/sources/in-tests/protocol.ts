@@ -29,7 +29,6 @@ export interface PreloadSettings {
   readonly routes: Routes;
   /** The test services that copies may reach (`--allow`). */
   readonly allowed: readonly Destination[];
-  /** Which files copies may change. */
   readonly fileRules: FileRules;
   /** How long the script waits for a request's remaining work. A timer with a longer delay is not part of that work. */
   readonly lateMsMax: number;
@@ -60,7 +59,6 @@ export interface CopyResult {
   readonly obstacle?: string | undefined;
 }
 
-/** The functions of the harness that a process of the tests can call. */
 export interface HarnessCalls {
   /** Must be the first call on a channel. */
   greet(secret: string, pid: number): void;
@@ -82,7 +80,6 @@ export interface HarnessCalls {
   noteFetch(request: RequestLine): void;
 }
 
-/** The functions of a process of the tests that the harness can call. */
 export interface ProcessCalls {
   /** Hands the announced request to the application, and resolves when the application has responded. */
   serve(id: number): Promise<ServedRequest>;

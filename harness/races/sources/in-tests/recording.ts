@@ -83,7 +83,6 @@ export class TestRecording {
     recorder.enterFile(file);
   }
 
-  /** Calls `serve`, which has the application serve one request, and records what that request changes. */
   async record(serve: () => Promise<Exchange>): Promise<RecordedRequest> {
     const { coverage, onRequest } = this.#options;
     // While a transaction is open, reading the change log would wait for a lock.

@@ -66,7 +66,6 @@ export interface RunResult extends Readonly<Progress> {
   readonly variables: readonly string[];
   /** A connection to a database that could not be redirected to splitbrain's server. It stops the run. */
   readonly foreign: Foreign | undefined;
-  /** Whether any process has loaded the preload script. */
   readonly wasLoaded: boolean;
   /** Whether the run was stopped because a copy had left a transaction open. */
   readonly hasLeaked: boolean;
@@ -222,7 +221,6 @@ export class TestRun {
     }
   }
 
-  /** Ends the current segment, and runs the races that the plan has for it. */
   async #raceSegment(title: string): Promise<void> {
     const { segment, samples } = await this.#recording.finishSegment();
     const isFileKnown = segment.file !== '';

@@ -14,7 +14,6 @@ import { type RunOptions, type RunResult, TestRun } from './run.ts';
 
 interface TestRunsOptions extends Pick<RunOptions, 'command' | 'onRequest'> {
   readonly coverage: PairCoverage;
-  /** Called before each run. */
   readonly onStart: () => void;
 }
 

@@ -32,7 +32,6 @@ export class UnendedTransactionSearch {
     this.#search = search;
   }
 
-  /** Yields one round for each suspect of the test that has not been tried yet. */
   *planRounds(ended: EndedTest, session: AppSession): Generator<Race[]> {
     for (const { name, outcome, state } of this.#listSuspects(ended, session)) {
       const context = this.#createLeakContext(state, session);

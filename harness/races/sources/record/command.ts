@@ -22,13 +22,11 @@ interface CommandOptions {
   readonly system: SystemAccess;
   readonly proxyUrl: string;
   readonly signal: AbortSignal;
-  /** Gets the command's processes as soon as the shell has started. */
   readonly onStart: (processes: Group) => void;
 }
 
 interface CommandResult {
   readonly exit: Exit;
-  /** The first connection that the barrier has refused, if any. */
   readonly refusedConnection: Foreign | undefined;
 }
 

@@ -32,7 +32,6 @@ export function listRequestFields(request: SentRequest): Field[] {
   return [...queryFields, ...multipartFields, ...listJsonFields(text)];
 }
 
-/** Returns the fields in the URL of a redirect, and the fields of a JSON body. */
 export function listResponseFields({ headers, text }: HttpResponse): Field[] {
   return [...listQueryFields(String(headers['location'] ?? '')), ...listJsonFields(text)];
 }

@@ -33,7 +33,6 @@ interface RecorderOptions extends ReaderOptions {
   readonly isCutByTests?: boolean;
   /** Waits until the work of the last request has reached the databases, and returns its parsed statements. */
   readonly settle: () => Promise<readonly Reading[]>;
-  /** Called with each segment that is lost. */
   readonly onLost: (segment: Segment, reason: string) => void;
   /** Called with the name of each request that may write, but cannot be sent again or undone. */
   readonly onUnraced: (name: string, reason: string) => void;
@@ -163,7 +162,6 @@ export class Recorder {
     }
   }
 
-  /** Returns the current segment, and begins an empty segment. */
   #takeSegment(): Segment {
     const states = this.#picker.finish();
     const segment = { states, isFull: this.#picker.isFull, file: this.file, end: this.end };

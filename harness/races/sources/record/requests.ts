@@ -31,7 +31,6 @@ export interface RecordedRequest extends Omit<Exchange, 'response'> {
   readonly mayWrite: boolean;
   /** Whether the request has succeeded and has changed data. */
   readonly hasWritten: boolean;
-  /** The tables that the request has changed. */
   readonly tables: readonly TableRef[];
   /** Summarises the changes without their values, such as `insert payment,update orders status`. */
   readonly effect: string;

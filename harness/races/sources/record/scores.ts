@@ -78,7 +78,6 @@ export function scoreWithItself(writer: RecordedRequest, laterRequests: readonly
   return isSameRequest(writer, next) ? SELF_SCORES.sameRequestRefused : SELF_SCORES.otherRequestRefused;
 }
 
-/** Whether `sender` sends an id that `owner` has sent or written. */
 function sendsIdKnownTo(sender: RecordedRequest, owner: RecordedRequest): boolean {
   return sender.sentIds.some((id) => owner.ids.has(id));
 }

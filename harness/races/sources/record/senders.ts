@@ -25,7 +25,6 @@ const STDIN_DESCRIPTOR = 0;
 /** How a command has ended: its exit code, or the name of the signal that has ended it. */
 export type Exit = number | string;
 
-/** The exit codes with which a shell says that a command is not executable, or was not found. */
 const CANNOT_RUN_CODES: readonly Exit[] = [126, 127];
 
 /** Whether the shell could not start the command. A script that has sent requests did start, whatever its exit code. */

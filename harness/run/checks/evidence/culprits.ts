@@ -106,7 +106,6 @@ function listRacesOfSuspects(
   return prefer(prefer(races, hasTwoSuspects), ({ isSure }) => isSure);
 }
 
-/** The items that pass the test, or all items if none does. */
 function prefer<Item>(items: readonly Item[], test: (item: Item) => boolean): readonly Item[] {
   const passed = items.filter(test);
   return passed.length > 0 ? passed : items;

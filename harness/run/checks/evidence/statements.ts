@@ -84,7 +84,6 @@ function tabulateProblem(problem: Problem, run: RunStatements): NonNullable<Prob
   return tabulateCalls(calls, relevant);
 }
 
-/** Returns at most `CALLS_MAX` calls: the problem's culprit, and the last of its other operations. */
 function chooseCalls({ operations = [], culprit }: Problem, history: History): Call[] {
   const culpritIndices = culprit === undefined ? [] : [culprit];
   const lastCalls = callsAt(operations, history).slice(-(CALLS_MAX - culpritIndices.length));

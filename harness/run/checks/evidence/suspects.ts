@@ -12,7 +12,6 @@ export const SUSPECTS_MAX = 2000;
 /** A value that can stand in any statement by chance: a number below 1000, a boolean, or at most one character. */
 const COMMON_VALUE = /^(?:-?\d{1,3}|true|false|.?)$/;
 
-/** The values of the offending row as text, each with the name of its column. */
 type RowFields = readonly (readonly [name: string, value: string])[];
 
 export interface Suspects {

@@ -83,7 +83,6 @@ function describeOmission(shownCount: number, totalCount: number): string {
   return shownCount < totalCount ? ` (${shownCount} of ${totalCount}; see ${STATEMENTS_FILE})` : '';
 }
 
-/** Returns a row with the time, and then `columnCount` cells, which are empty except for the cell at `column`. */
 function toRow(statement: AttributedStatement, column: number, columnCount: number): Cell[] {
   const { text, outcome, fault, line, time } = statement;
   const shortText = shortenStatement(text, STATEMENT_LENGTH_MAX);

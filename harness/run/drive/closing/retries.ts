@@ -147,7 +147,6 @@ export class Retries {
   }
 }
 
-/** Whether the demand is met although its operation has not succeeded. */
 function isAcceptableFailure({ symptom, isTentative }: Demand, completion: Operation): boolean {
   const hasLostSymptom = symptom !== undefined && describeErrorKind(completion) !== symptom;
   return hasLostSymptom || (isTentative === true && !isUnavailable(completion));

@@ -25,7 +25,6 @@ export class ScriptClock {
     return (this.#time.now() - this.behindNs) / NANOS_PER_MS;
   }
 
-  /** How far this clock is behind the test's clock. */
   get behindNs(): number {
     return this.#behindNs + (this.#stops > 0 ? this.#time.now() - this.#stoppedSinceNs : 0);
   }

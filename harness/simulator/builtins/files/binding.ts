@@ -11,7 +11,6 @@ import { fail, Failure, type Inode, S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } from '.
 import type { SystemCalls } from './system-calls.ts';
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, COPYFILE_EXCL, X_OK } = constants;
-/** libuv's codes for the types of directory entries. */
 const ENTRY_TYPES = { [S_IFREG]: 1, [S_IFDIR]: 2, [S_IFLNK]: 3, [S_IFCHR]: 6 };
 
 type Encoding = BufferEncoding | 'buffer' | null | undefined;

@@ -71,7 +71,6 @@ export class FunctionNames implements Transform {
   readonly #ignore: readonly string[];
   readonly #ignoreResults: readonly string[];
   readonly #isOneOfSeveral: boolean;
-  /** Numbers of invocations, by the function's name in the file. */
   readonly #counts = new Map<string, number>();
 
   constructor(

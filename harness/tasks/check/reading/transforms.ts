@@ -116,7 +116,6 @@ class Drains implements Transform {
   /** Maps each drain's invocation and completion to the dequeue entries that replace it. */
   readonly #dequeues = new Map<Operation, readonly Operation[]>();
   #drainCount = 0;
-  /** How many entries the conversion has added to the history. */
   #addedEntries = 0;
   #nextProcess = FIRST_SYNTHETIC_PROCESS;
   whyUnsureOfPass: string | undefined;

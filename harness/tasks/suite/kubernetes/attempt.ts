@@ -11,7 +11,6 @@ import { CONTAINER, DISRUPTED } from './manifest.ts';
 import { Receiver } from './receiver.ts';
 import type { PodState } from './status.ts';
 
-/** How often the log of an ended pod is read before its results count as lost. */
 const READS_AFTER_END_MAX = 3;
 /** A read of an ended pod's log counts as hung after this much silence. That happens when its node is gone. */
 const SILENCE_MS_MAX = 20_000;

@@ -137,7 +137,6 @@ function isFailureLine({ line, valid }: JournalLine): boolean {
   return line === 'kept' || line === 'finding' || valid === false;
 }
 
-/** The finished lines of a file that is being written, from this offset on. */
 function readCompleteLines(file: string, offset: number): Buffer {
   return withFile(file, 'r', (descriptor) => {
     const bytes = Buffer.alloc(fstatSync(descriptor).size - offset);

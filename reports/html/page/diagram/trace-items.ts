@@ -66,7 +66,6 @@ export class TraceItems {
     this.#longest = longest;
   }
 
-  /** Items that happened, or were in transit, in this period. */
   during(from: number, to: number): TraceItem[] {
     const first = lowerBound(this.#times, from - this.#longest);
     const found: TraceItem[] = [];

@@ -30,7 +30,6 @@ export class NodeStates {
   readonly #run: Run;
   readonly #spans: ReadonlyMap<string, NodeSpans>;
   readonly #statuses = new Map<string, TraceItem[]>();
-  /** The nodes whose starts and stops the trace records. */
   readonly #tracedNodes = new Set<string>();
 
   /** `items` are those of the run's trace, in order of time. */

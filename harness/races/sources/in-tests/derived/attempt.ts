@@ -25,12 +25,10 @@ import { Variants } from './variants.ts';
 
 /** A starting state in which the writer works, with the guesses for the second request. */
 interface PreparedState {
-  /** The trial in which the writer has succeeded alone. */
   readonly writerTrial: Trial;
   readonly candidates: readonly SentRequest[];
 }
 
-/** A candidate for the second request, with the trial in which it has succeeded alone. */
 interface WorkingCandidate {
   readonly request: SentRequest;
   readonly trial: Trial;

@@ -22,7 +22,6 @@ export function findUser({ headers }: SentRequest): UserHeaders {
 
 export const isAnonymous = (request: SentRequest): boolean => Object.keys(findUser(request)).length === 0;
 
-/** Returns the request with this user's credentials in place of its own. */
 export function sendAs(request: SentRequest, user: UserHeaders): SentRequest {
   const plainHeaders = Object.entries(request.headers).filter(([name]) => !namesSecretHeader(name));
   return { ...request, headers: { ...Object.fromEntries(plainHeaders), ...user } };

@@ -54,7 +54,6 @@ export interface Sample {
   readonly inputTables: ReadonlySet<string>;
   /** The tables that the request has changed. */
   readonly outputTables: ReadonlySet<string>;
-  /** The output tables into which the request has inserted, and from which it has deleted. */
   readonly insertTables: ReadonlySet<string>;
   readonly deleteTables: ReadonlySet<string>;
 }

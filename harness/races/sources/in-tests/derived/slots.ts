@@ -50,7 +50,6 @@ export function replaceSlots(request: SentRequest, newValues: ReadonlyMap<Slot, 
   });
 }
 
-/** Calls `rewrite` for each slot of the request, and returns a request with the values that it has returned. */
 export function rewriteSlots(
   { method, path, headers, body }: SentRequest,
   rewrite: (slot: Slot) => string,

@@ -18,7 +18,6 @@ export class StoredRows {
     this.#logsByService = logsByService;
   }
 
-  /** Returns the rows that meet the conditions of a statement. */
   async listMatching(access: TableAccess): Promise<StoredRow[]> {
     const rows = await this.#listRows(access);
     return rows.filter((row) => countFailedConditions(row, access) === 0);

@@ -34,7 +34,6 @@ export class Variants {
     return values.map((value) => this.#replaceInWriter(slot, value));
   }
 
-  /** Returns the writer as other users would send it. */
   async changeUser(): Promise<SentRequest[]> {
     const users = await this.#listOtherUsers();
     return users.map((user) => sendAs(this.#writer.recorded.request, user));

@@ -29,7 +29,6 @@ export interface MockedCall {
 
 export interface OriginalContext {
   readonly kind: 'original';
-  /** Collects the request's calls to mocks. */
   readonly mockedCalls: MockedCall[];
   /** Collects the timers that the request sets (timers.ts). */
   readonly timers: NodeJS.Timeout[];

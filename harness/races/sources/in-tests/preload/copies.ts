@@ -57,7 +57,6 @@ export class Copies {
     await this.#mockedCalls.prepareReplays();
   }
 
-  /** Forgets the originals and removes the patches, before the tests go on. */
   endSegment(): void {
     this.#originals.clear();
     for (const removePatch of this.#removePatches.splice(0)) removePatch();

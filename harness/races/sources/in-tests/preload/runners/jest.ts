@@ -26,7 +26,6 @@ interface CircusEvent {
 }
 
 interface JestEnvironment {
-  /** The global object of the test file. */
   readonly global: typeof globalThis;
   handleTestEvent?: (event: CircusEvent, state: { readonly testTimeout: number }) => unknown;
 }
