@@ -51,7 +51,7 @@ const files = {
   /** A longer text does not fit into a string. */
   text: limit(
     500,
-    'MiB of JSON',
+    'MiB of text',
     "A schedule, a repro, a run's JSON file, or the SQL file of a `setup`",
     MIB,
   ),

@@ -33,7 +33,8 @@ export function readText(file: string, name = file, { unpack, remedy, isLenient 
     bytes = unpack?.(bytes) ?? bytes;
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const why = isMissing ? 'there is no such file' : `cannot be read: ${messageOf(error)}`;
+    const advice = remedy === undefined ? '' : `; ${remedy}`;
+    const why = isMissing ? 'there is no such file' : `cannot be read: ${messageOf(error)}${advice}`;
     throw new UsageError(`${name}: ${why}`, { cause: error });
   }
   withinLimit(LIMITS.text, name, bytes.length, plural(bytes.length, 'byte'));

@@ -13,8 +13,15 @@ import { type Framed, type FramedReply, type Framing, TEXT_MAX } from '../framin
 const READ_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 /** What tells the parser that a message ends with its headers. */
 const SKIP_BODY = 1;
+const NOT_HTTP = 'this is not HTTP';
+
+/** The parser counts all bytes of a piece against its limit for headers, which is 80 KiB. */
+const PIECE_BYTES = 16 * 1024;
 
 type Head = Parameters<OnHeadersCompleteParser>[0];
+type Parser = InstanceType<typeof HTTPParser>;
+
+HTTPParser.methods.push('QUERY');
 
 export class HttpFraming implements Framing {
   readonly isInTransaction = false;
@@ -34,13 +41,13 @@ export class HttpFraming implements Framing {
   sent(bytes: Buffer): Framed[] {
     // The parser waits for a line break, which another protocol may never send.
     this.#hasBegun ||= /[A-Z]/.test(bytes.toString('latin1', 0, 1));
-    if (!this.#hasBegun || this.#requests.execute(bytes) instanceof Error)
-      throw new Error('this is not HTTP');
+    if (!this.#hasBegun) throw new Error(NOT_HTTP);
+    parse(this.#requests, bytes);
     return this.#statements.splice(0);
   }
 
   received(bytes: Buffer): FramedReply[] {
-    if (this.#responses.execute(bytes) instanceof Error) throw new Error('this is not HTTP');
+    parse(this.#responses, bytes);
     return this.#replies.splice(0);
   }
 
@@ -49,6 +56,7 @@ export class HttpFraming implements Framing {
     let bodyStart: Buffer;
     this.#requests[HTTPParser.kOnHeadersComplete] = (given) => {
       head = given;
+      noteChunks(this.#requests, head);
       bodyStart = Buffer.alloc(0);
     };
     this.#requests[HTTPParser.kOnBody] = (chunk) => {
@@ -75,6 +83,7 @@ export class HttpFraming implements Framing {
     this.#responses[HTTPParser.kOnHeadersComplete] = (head) => {
       status = String(head.statusCode);
       checksum = 0;
+      noteChunks(this.#responses, head);
       if (status === '101') throw new Error('the connection has changed to another protocol');
       if (this.#methods[0] === 'HEAD' || /^(?:1..|204|304)$/.test(status)) return SKIP_BODY;
       // A body without a length lasts until the connection closes. The reply is reported now, while the proxy can still
@@ -94,6 +103,17 @@ export function readRequest(method: string, path: string): Reading {
 
 /** A service that refuses a call has not carried it out. After a 5xx, it may have. */
 export const readStatus = (status: string): Reply => ({ status: 'ok', isNoOp: status.startsWith('4') });
+
+function parse(parser: Parser, bytes: Buffer): void {
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+    if (parser.execute(bytes.subarray(at, at + PIECE_BYTES)) instanceof Error) throw new Error(NOT_HTTP);
+}
+
+/** The parser misses `gzip, chunked`, and the chunks of a request that offers an upgrade, as Java's client does. */
+function noteChunks(parser: Parser, head: Head): void {
+  const isChunked = /chunked/i.test(findHeader(head, /^transfer-encoding$/i) ?? '');
+  Object.assign(parser, { isChunked });
+}
 
 /** The parser's headers alternate between names and values. */
 function findHeader({ headers }: Head, name: RegExp): string | undefined {

@@ -91,7 +91,10 @@ function checkWrite(socket: Socket, data: unknown): Error | undefined {
     remoteAddress === undefined ? undefined : { host: remoteAddress, endpoint: String(remotePort) };
   const to = destinations.get(socket) ?? peer;
   // A pipe to a child or to the terminal has neither a destination nor a peer.
-  if (to === undefined) return undefined;
+  if (to === undefined) {
+    if (guard !== undefined) checkedSockets.add(socket);
+    return undefined;
+  }
   const server = formatDestination(peer ?? to);
   const earlier = errorsByServer.get(server);
   if (earlier !== undefined || guard === undefined) return earlier;

@@ -260,6 +260,19 @@ describe('the framing of HTTP', () => {
     await assertAnyChunks(HttpFraming, turns, ['POST /a 1 → 200 [commit]']);
   });
 
+  it('should read chunks after another coding or an offer to upgrade, and the method QUERY', async () => {
+    const chunks = '1\r\n7\r\n0\r\n\r\n';
+    const upgrade = 'Connection: Upgrade\r\nUpgrade: h2c\r\nTransfer-Encoding: chunked\r\n';
+    const turns = [
+      [
+        message('POST /a HTTP/1.1', chunks, upgrade),
+        message(OK, chunks, 'Transfer-Encoding: gzip, chunked\r\n'),
+      ],
+      [message('QUERY /b HTTP/1.1', '8'), message(OK)],
+    ];
+    await assertAnyChunks(HttpFraming, turns, ['POST /a 7 → 200 [commit]', 'QUERY /b 8 → 200 [commit]']);
+  });
+
   it('should show a compressed body as text', () => {
     const body = gzipSync('{"order":7}');
     const head = message(
@@ -273,7 +286,8 @@ describe('the framing of HTTP', () => {
 
   it('should keep only the start of a large body', () => {
     const turns = [[message('POST /files HTTP/1.1', 'x'.repeat(2 ** 20)), message(OK)]];
-    assert.match(converse(new HttpFraming(), turns, [65_536])[0], /^POST \/files x{488} → 200/);
+    for (const size of [65_536, Infinity])
+      assert.match(converse(new HttpFraming(), turns, [size])[0], /^POST \/files x{488} → 200/);
   });
 
   it('should give up on another protocol', () => {
