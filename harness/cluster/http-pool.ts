@@ -81,8 +81,10 @@ export class HttpPool {
     return new Promise((resolve, reject) => {
       const chunks: Buffer[] = [];
       let head: ResponseHead;
-      const stopTimer = startTimer(timeoutMs, () => cancel(`no answer within ${timeoutMs} ms`));
-      const cancel = this.#send(request, {
+      // Stays undefined if `#send` throws.
+      let cancel: ((why: string) => void) | undefined = undefined;
+      const stopTimer = startTimer(timeoutMs, () => cancel?.(`no answer within ${timeoutMs} ms`));
+      cancel = this.#send(request, {
         start: (given) => (head = given),
         take: (chunk) => chunks.push(chunk),
         end() {
@@ -166,7 +168,7 @@ export class HttpPool {
       {
         onRequestStart: () => (state = 'sent'),
         onResponseStart(controller, status, headers) {
-          // A 1xx response only precedes the real one.
+          // A response such as 103 only precedes the real one. undici fails the request at an unsolicited 100.
           if (status >= 200) receiver.start({ status, headers: toResponseHeaders(headers) }, controller);
         },
         onResponseData: (controller, chunk) => receiver.take(chunk, controller),

@@ -10,6 +10,7 @@ import { type Socket, connect, createServer, isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type Docker from 'dockerode';
+import { UsageError } from '../../base/errors.ts';
 import { ensureHome } from '../../base/home.ts';
 import { DEFAULT_SOCKET, type Endpoint, parseSocketPath } from './address.ts';
 import { connectOverSsh, parseHost, parseRemoteSocket } from './ssh.ts';
@@ -79,6 +80,10 @@ export async function prepareTestcontainers(endpoint: Endpoint): Promise<Record<
 
 /** Returns the address of the relay. Its directory is private, because the socket gives access to the engine. */
 async function openRelay(endpoint: Endpoint): Promise<string> {
+  if (/^tcp:\/\/[^/]+\/./.test(endpoint.address))
+    throw new UsageError(
+      `testcontainers cannot use Docker at ${endpoint.address}; use an address without a path`,
+    );
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-relay-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   const server = createServer({ allowHalfOpen: true }, (client) => {

@@ -47,6 +47,13 @@ describe('callNode', () => {
     assert.deepEqual(seen, ['POST', '/read', '{"key":"ä"}']);
   });
 
+  it('should reject a request to an invalid address, and throw nothing when its time is up', async () => {
+    using clock = new FakeClock();
+    const request = { address: '', dial: '10.0.0.256:80', path: '/', method: 'GET', headers: {}, body: '' };
+    await assert.rejects(new HttpPool().exchange(request, TIMEOUT_MS), TypeError);
+    await clock.advance(TIMEOUT_MS);
+  });
+
   it('should wait for ever if told so, and open no connection for a body that is not JSON', async () => {
     using clock = new FakeClock();
     const endpoint = await answering(
