@@ -13,6 +13,7 @@ import type { ClientWorker } from '../../client/worker.ts';
 import { Workers } from '../../generator/context.ts';
 import type { Draft, Operation } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
+import { currentHost, runOnHost } from '../../simulator/guard/host.ts';
 
 /** The index of an entry that is not in the history, such as an entry after the run was cut short. */
 export const UNRECORDED_INDEX = -1;
@@ -38,6 +39,11 @@ export interface SendOptions {
 export class Threads {
   readonly workers: Workers;
   readonly #options: ThreadsOptions;
+  /**
+   * The simulated host of the clients, if there is one. An event of a node, such as a sync, can start an operation,
+   * which must not use that node's sockets and timers, or real ones.
+   */
+  readonly #host = currentHost();
   readonly #inFlight = new Set<Promise<unknown>>();
   readonly #writes: { invocations?: Promise<void> | undefined; completions?: Promise<void> | undefined } = {};
 
@@ -48,7 +54,7 @@ export class Threads {
 
   /** Returns the completion. The thread must be idle. Rejects if an entry cannot be recorded, or `observe` throws. */
   perform(thread: number, invocation: Invocation, options: SendOptions = {}): Promise<Operation> {
-    const performed = this.#perform(thread, invocation, options).finally(() =>
+    const performed = runOnHost(this.#host, () => this.#perform(thread, invocation, options)).finally(() =>
       this.#inFlight.delete(performed),
     );
     this.#inFlight.add(performed);
