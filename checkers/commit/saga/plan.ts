@@ -26,6 +26,7 @@ type Named = { readonly step: string };
 /** The steps of a saga: either one step, or a combination of smaller plans. */
 export type Plan<Step extends Named = Transaction> = Step | Composite<Step>;
 
+/** A plan that consists of smaller plans, its parts. */
 type Composite<Step extends Named> =
   /** One part after another. */
   | { readonly sequence: readonly Plan<Step>[] }

@@ -7,7 +7,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import type { Agent } from 'node:http';
 import { createRequire } from 'node:module';
 import { type Socket, connect, createServer, isIP } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type Docker from 'dockerode';
 import { UsageError } from '../../base/errors.ts';
@@ -84,7 +83,8 @@ async function openRelay(endpoint: Endpoint): Promise<string> {
     throw new UsageError(
       `testcontainers cannot use Docker at ${endpoint.address}; use an address without a path`,
     );
-  const directory = mkdtempSync(join(tmpdir(), 'splitbrain-relay-'));
+  // The user's temporary folder may have a space in its path, which testcontainers cannot read from a URL.
+  const directory = mkdtempSync('/tmp/splitbrain-relay-');
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   const server = createServer({ allowHalfOpen: true }, (client) => {
     const close = (): void => void client.destroy();

@@ -224,7 +224,7 @@ describe('a real MySQL', () => {
         await run('UPDATE item SET stock = stock + 1');
         return first === (await read());
       };
-      assert.partialDeepStrictEqual(await look(isSteady), { outcome: 'held', doubt: undefined });
+      assert.partialDeepStrictEqual(await look(isSteady), { outcome: 'held', unprovenViolation: undefined });
       await run('ALTER TABLE item ENGINE = MyISAM');
       assert.equal((await look(isSteady)).outcome, 'unclear');
     });

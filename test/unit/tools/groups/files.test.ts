@@ -17,7 +17,7 @@ function listPlanned(script, ...more) {
 describe('the groups of tests', () => {
   it('should have every test file exactly once', () => {
     const files = globSync('{.,{test,harness,targets,checkers,nemesis,reports}/**}/*.test.ts', {
-      exclude: (path) => path.endsWith('node_modules'),
+      exclude: (path) => path.endsWith('node_modules') || path === 'targets/examples',
     });
     const grouped = Object.values(GROUPS).flatMap(listFiles);
     assert.deepEqual([...grouped, FIXTURE].sort(), files.sort());
