@@ -22,7 +22,7 @@ describe('antietcd in the simulator', () => {
   shareCommandProcess();
 
   it('should crash', async () => {
-    assert.match(await search('--nemesis=partition --seeds=8..8', 1), /revision \d+ not locked/);
+    assert.match(await search('--nemesis=partition --seeds=30..30', 1), /revision \d+ not locked/);
   });
 
   it('should serve a stale read under partitions', async () => {
