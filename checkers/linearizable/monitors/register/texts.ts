@@ -118,9 +118,7 @@ class TextReader {
   #splitText(text: Json, read: number): TextNode | MonitorVerdict {
     if (typeof text !== 'string' || text === '')
       return text === this.#initial.text ? this.#initial : unproducedText(text, read);
-    // Start from the longest prefix that is split already.
-    let node = this.#latest;
-    while (node !== undefined && !text.startsWith(textOf(node))) node = node.prefix;
+    let node = this.#findSplitPrefix(text);
     for (let at = textOf(node).length; at < text.length; at = textOf(node).length) {
       const next = at === 0 ? this.#firstPiece(text, read) : this.#nextPiece(node, text, read);
       if ('valid' in next) return next;
@@ -128,6 +126,16 @@ class TextReader {
     }
     this.#latest = node;
     return node ?? this.#initial;
+  }
+
+  /** The longest prefix of the text that is split already, and whose split the rest of the text cannot change. */
+  #findSplitPrefix(text: string): TextNode | undefined {
+    let node = this.#latest;
+    while (node !== undefined && !text.startsWith(textOf(node))) node = node.prefix;
+    // A longer piece may begin where a late piece begins, and reach into the rest: "10" in place of "1".
+    const lastSafeStart = textOf(node).length - Math.max(...this.#lengths);
+    while (node !== undefined && textOf(node.prefix).length > lastSafeStart) node = node.prefix;
+    return node;
   }
 
   #nextPiece(prefix: TextNode | undefined, text: string, read: number): TextNode | MonitorVerdict {

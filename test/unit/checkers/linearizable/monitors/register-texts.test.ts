@@ -15,14 +15,16 @@ import { sized } from '../../../../support/size.ts';
 const monitor = textMonitor;
 const asserted = new Asserted(monitor, '');
 
-/** The text of one key, made of pieces `a.`, `b.`, … Most pieces are new. */
+/** The text of one key, made of pieces `a.`, `b.`, …, or of binary numbers, which begin alike. Most are new. */
 function specimen(random: Random): Specimen {
   const init: Json = random.pick(['', null, 'i.', '']);
   const puts = random.chance(0.5) ? 0.2 : 0;
   let text: Json = init;
   let latest = 0;
   const past: Json[] = [init];
-  const letter = (number: number): string => `${String.fromCharCode(97 + number)}.`;
+  const isBinary = random.chance(0.15);
+  const letter = (number: number): string =>
+    isBinary ? (number + 1).toString(2) : `${String.fromCharCode(97 + number)}.`;
   const piece = (): string => letter(random.chance(0.97) ? latest++ : random.int(latest + 1));
   return {
     init,
