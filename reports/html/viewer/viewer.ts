@@ -23,7 +23,7 @@ export function viewerSection(record: RunRecord, logs: LogCounts, trace: TracePa
   return markup`
     <noscript><p class="alert">The timeline, the logs and the charts need JavaScript. The rest of this page does
       not.</p></noscript>
-    <p class="alert" id="script-problem" hidden>This browser could not draw the timeline. Use one from 2023 or
+    <p class="alert" id="script-problem" hidden>This browser could not draw the timeline. Use one from 2026 or
       later.</p>
     <section id="viewer" aria-label="The run, step by step">
       <div id="pictures">${timelineSection(record)}${trace && traceSection(trace)}</div>
