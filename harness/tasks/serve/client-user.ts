@@ -48,7 +48,7 @@ function readClientUid(connection: Connection): number | undefined {
 export function findClientUid(table: string, connection: Connection): number | undefined {
   for (const line of table.split('\n')) {
     const [, local, remote, , , , , uid, , inode = '0'] = line.trim().split(/ +/, 10);
-    // A socket that its process has closed has no inode, and may be listed as root's whoever owned it.
+    // A closed socket has no inode. The kernel may list root as its owner, so its uid proves nothing.
     if (inode === '0') continue;
     const isClientSocket =
       isSameEndpoint(local, connection.remoteAddress, connection.remotePort) &&

@@ -2,7 +2,7 @@
  * Watches the user's tests for foreign connections, which may lead to the user's real data and cannot be redirected.
  *
  * The preload script and the barrier report those that they see. A native driver, such as pg-native, bypasses the
- * script. So this file also lists the processes' sockets, and takes any that nobody has reported for foreign.
+ * script. So this file also lists the processes' sockets, and counts each unreported socket as foreign.
  */
 import { sleep } from '../../../base/time.ts';
 import { socketsOf } from '../../../platform/process/socket-table.ts';
