@@ -1,7 +1,14 @@
 /** What the user asks of a history: that it satisfies some levels, or that it has none of some anomalies. */
-import { UsageError } from '../../harness/base/errors.ts';
+import { UsageError, didYouMean } from '../../harness/base/errors.ts';
 import { worst, type Validity } from '../../harness/history/checker.ts';
-import { impliedBy, isCycle, weakestLevelForbidding, orderIn, WRONG_RESPONSE } from './anomalies.ts';
+import {
+  anomalyNames,
+  impliedBy,
+  isCycle,
+  weakestLevelForbidding,
+  orderIn,
+  WRONG_RESPONSE,
+} from './anomalies.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { requireLevel } from './level-names.ts';
 import { TIMED, weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
@@ -34,6 +41,11 @@ export function questionOf(
   scale: Scale,
 ): Question {
   const { consistency = [scale.strongest], anomalies } = options;
+  const unknown = anomalies?.find((name) => !anomalyNames.includes(name));
+  if (unknown !== undefined) {
+    const hint = didYouMean(unknown, anomalyNames);
+    throw new UsageError(`unknown anomaly "${unknown}"${hint}; expected some of ${anomalyNames.join(', ')}`);
+  }
   if (scale !== TIMED) {
     const timed = anomalies?.find((name) => orderIn(name) === 'real-time');
     if (timed !== undefined) throw needsRealTime(timed, 'choose an anomaly that ignores real time');

@@ -149,7 +149,7 @@ export function boundedStaleness({ maxStalenessMs, mayMiss = false }: StalenessB
   return {
     name: 'staleness',
     needsNoFinal: true,
-    applies: (history) => history.some(({ type, f }) => type === 'ok' && f === 'read'),
+    applies: (history) => history.some(({ type, f }) => type === 'ok' && READS.includes(f)),
     check: (history) => check(history, { maxStalenessMs, mayMiss }),
   };
 }

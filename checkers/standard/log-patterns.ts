@@ -68,7 +68,8 @@ function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   if (event !== undefined && entry.event !== event) return false;
   if (text === undefined) return true;
   const isAssertionPattern = text === ASSERTION;
-  if (!isAssertionPattern) return text.test(canonical(withoutQuotedText(entry)));
+  // With the flag `g`, `test` would begin where it matched in the previous entry.
+  if (!isAssertionPattern) return canonical(withoutQuotedText(entry)).search(text) !== -1;
   // A fault, such as a failing disk, may entitle a node to abort. The fields are searched one by one, because turning
   // each entry into JSON would take most of this checker's time.
   return entry['mayAbort'] !== true && hasFailedAssertion(withoutQuotedText(entry));

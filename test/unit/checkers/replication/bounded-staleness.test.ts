@@ -18,6 +18,12 @@ const check = (entries: readonly Entry[], ticks = 3) => {
 };
 
 describe('boundedStaleness', () => {
+  it('should apply to a history with a read or a get, and not to one with only writes', () => {
+    const { applies } = boundedStaleness({ maxStalenessMs: 1 });
+    const results = ['read', 'get', 'write'].map((f) => applies(history(...alone(0, f, 1))));
+    assert.deepEqual(results, [true, true, false]);
+  });
+
   it('should accept a value that was replaced within the bound, and reject one that was replaced earlier', async () => {
     assert.equal((await check(staleRead(2))).valid, true);
     const { valid, problems } = await check(staleRead(3));
